@@ -29,12 +29,16 @@ class HeldFile(msgspec.Struct, frozen=True):
     written it since `seen`. It is null if nothing was compared, as with a very large file.
 
     `deleted_ms` is the Unix time at which a user last deleted the path or a folder around it, or 0.
+    `received` identifies the last file that a run has brought to the path, and `settled` the last
+    of your answers about it on which a run has acted.
     """
 
     there: There
     stamp: str
     differs: bool | None = None
     deleted_ms: int = 0
+    received: str = ""
+    settled: str = ""
 
 
 class ComparedFiles(msgspec.Struct, frozen=True):

@@ -136,13 +136,16 @@ def _say_usage(error: click.ClickException, args: list[str]) -> None:
 def _say(failure: JobdError) -> None:
     """One line of cause, one of remedy; of a spec every problem with its place."""
     from jobd.cli.base.output import note, rejected_spec
+    from jobd.files.answers import Unanswered
 
     if isinstance(failure, InvalidSpec):
         failure = rejected_spec(None, failure)
     first, *more = failure.message.split("\n")  # more lines may be anybody's text, so mark them
     if failure.message:
         note(f"jobctl: {first}", *(f"  | {line}" for line in more))
-    if remedy := remedy_of(failure):
+    if isinstance(failure, Unanswered):
+        note(*(f"  {line}" for line in failure.lines))
+    elif remedy := remedy_of(failure):
         note(f"  {remedy}")
 
 

@@ -28,6 +28,7 @@ from jobd.client.runner import Runner, StreamPosition
 from jobd.client.silence import Silence
 from jobd.client.verb import Awaited
 from jobd.discovery.places import is_url
+from jobd.files.answers import Use
 from jobd.files.transfer import in_thread
 from jobd.transport.async_connection import AsyncConnection
 from jobd.transport.failures import unreachable
@@ -92,16 +93,26 @@ class AsyncClient(Api[Awaited]):
 
     @overload
     async def submit(
-        self, spec: Spec, *, idempotency_key: str | None = None, wait: Literal[False] = False
+        self,
+        spec: Spec,
+        *,
+        idempotency_key: str | None = None,
+        wait: Literal[False] = False,
+        use: Use = None,
     ) -> Accepted: ...
 
     @overload
     async def submit(
-        self, spec: Spec, *, idempotency_key: str | None = None, wait: Literal[True]
+        self,
+        spec: Spec,
+        *,
+        idempotency_key: str | None = None,
+        wait: Literal[True],
+        use: Use = None,
     ) -> JobDetail: ...
 
     async def submit(
-        self, spec: Spec, *, idempotency_key: str | None = None, wait: bool = False
+        self, spec: Spec, *, idempotency_key: str | None = None, wait: bool = False, use: Use = None
     ) -> Accepted | JobDetail:
         """Submit a job from a dict, YAML or JSON text, or a path. With `wait`, wait for it.
 
@@ -111,8 +122,11 @@ class AsyncClient(Api[Awaited]):
 
         Local paths in the spec's `files` are uploaded first. They are relative to the folder of a
         spec file, and otherwise to the current directory.
+
+        If only you can know whose version of a file a workspace should use, this raises Conflict.
+        `use` is the answer: `"mine"`, `"theirs"`, or a dict with one of those for each local path.
         """
-        return await self.run(submit(spec, idempotency_key, wait=wait))
+        return await self.run(submit(spec, idempotency_key, wait=wait, use=use))
 
     async def watch(self, address: str, timeout_s: float | None = None) -> str:
         """Wait until one of the node's actors has stopped permanently, and return the reason.

@@ -17,6 +17,7 @@ from jobd.client.operation import Operation, Spec
 from jobd.client.retry import nodes_and_patience
 from jobd.client.runner import Runner
 from jobd.client.verb import Blocking
+from jobd.files.answers import Use
 from jobd.transport.connection import Connection
 
 if TYPE_CHECKING:
@@ -65,16 +66,26 @@ class Client(Api[Blocking]):
 
     @overload
     def submit(
-        self, spec: Spec, *, idempotency_key: str | None = None, wait: Literal[False] = False
+        self,
+        spec: Spec,
+        *,
+        idempotency_key: str | None = None,
+        wait: Literal[False] = False,
+        use: Use = None,
     ) -> Accepted: ...
 
     @overload
     def submit(
-        self, spec: Spec, *, idempotency_key: str | None = None, wait: Literal[True]
+        self,
+        spec: Spec,
+        *,
+        idempotency_key: str | None = None,
+        wait: Literal[True],
+        use: Use = None,
     ) -> JobDetail: ...
 
     def submit(
-        self, spec: Spec, *, idempotency_key: str | None = None, wait: bool = False
+        self, spec: Spec, *, idempotency_key: str | None = None, wait: bool = False, use: Use = None
     ) -> Accepted | JobDetail:
         """Submit a job from a dict, YAML or JSON text, or a path. With `wait`, wait for it.
 
@@ -84,8 +95,11 @@ class Client(Api[Blocking]):
 
         Local paths in the spec's `files` are uploaded first. They are relative to the folder of a
         spec file, and otherwise to the current directory.
+
+        If only you can know whose version of a file a workspace should use, this raises Conflict.
+        `use` is the answer: `"mine"`, `"theirs"`, or a dict with one of those for each local path.
         """
-        return self.run(submit(spec, idempotency_key, wait=wait))
+        return self.run(submit(spec, idempotency_key, wait=wait, use=use))
 
     def watch(self, address: str, timeout_s: float | None = None) -> str:
         """Wait until one of the node's actors has stopped permanently, and return the reason.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import posixpath
-import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache, partial
@@ -23,16 +22,16 @@ from jobd.files.comparison import edits_in
 from jobd.files.downloads.sent_sets import stored_listing
 from jobd.files.local_paths import jobs_in, map_jobs
 from jobd.files.sendings import PACKAGE_LISTS, Sending, Sendings
-from jobd.files.sizes import some_of
+from jobd.files.sizes import from_here, some_of
 from jobd.files.sources import Source, located
 from jobd.files.stored_copies import Copy, copies_in
 from jobd.notices import ignored_by, mention, report_once
 
-Occasion = Literal["start", "retry", "resume"]
+Occasion = Literal["start", "retry"]
 _Placed = dict[Copy, Sending]
 
 
-class _Comparison:
+class Comparison:
     """Compares each folder once, however many steps get it."""
 
     def __init__(self, call: Call) -> None:
@@ -56,7 +55,7 @@ class _Comparison:
             for earlier, paths in edits.items():
                 if paths and copy.key == "files" and not sending.is_large_script:
                     replaced = self._replaced(paths, placed[earlier], sending)
-                    paths -= replaced - _needing_a_build(earlier, placed[earlier])
+                    paths -= replaced - needing_a_build(earlier, placed[earlier])
             edits[copy] = own
         return {copy: paths for copy, paths in edits.items() if paths}
 
@@ -79,7 +78,7 @@ def _is_script(copy: Copy, sending: Sending) -> bool:
     return copy.key == "code" or sending.is_large_script
 
 
-def _needing_a_build(copy: Copy, sending: Sending) -> set[Path]:
+def needing_a_build(copy: Copy, sending: Sending) -> set[Path]:
     """Return the files of a build whose edits have no effect if they are laid over its image."""
     names = (copy.dockerfile, *PACKAGE_LISTS) if copy.key == "build" else ()
     return {Path(sending.path, name) for name in names}
@@ -104,7 +103,7 @@ def warn_of_edits(
 ) -> None:
     """Warn if the files of work that has just been submitted differ from those that you sent."""
     name = spec["name"]
-    sendings, comparison = Sendings(name, origin=origin), _Comparison(call)
+    sendings, comparison = Sendings(name, origin=origin), Comparison(call)
     paths: set[Path] = set()
     remedy = ""
     for job in jobs_in(spec):
@@ -114,9 +113,8 @@ def warn_of_edits(
         for copy, edited in comparison.edits(placed).items():
             paths |= edited
             is_saved = placed[copy].is_saved or "jobs" in spec
-            flag = shlex.join([_flag_for(job, copy, placed[copy]), _from_here(placed[copy].path)])
-            remedy = _remedy(name, flag, occasion, is_saved=is_saved)
-            if "app_call" in job and occasion != "resume":
+            remedy = _remedy(name, occasion, is_saved=is_saved)
+            if "app_call" in job:
                 remedy = "to run your files, deploy its app again"
     if paths:
         differ = f"but yours differ: {_some(paths)}"
@@ -126,18 +124,9 @@ def warn_of_edits(
             report_once(Notice("edited_files", f"{name} gets its stored files, {differ}", remedy))
 
 
-def _flag_for(job: dict[str, Any], copy: Copy, sending: Sending) -> str:
-    if copy.key == "build":
-        return "--build"
-    return "--workspace" if "workspace" in job and sending.project else "--send"
-
-
-def _remedy(name: str, flag: str, occasion: Occasion, *, is_saved: bool) -> str:
+def _remedy(name: str, occasion: Occasion, *, is_saved: bool) -> str:
     if occasion == "start":
         return f"to run your files, apply or save {name} again"
-    if occasion == "resume":
-        line = f"jobctl run --resume {name} {flag}"
-        return f"to resume with your files, cancel the new job and run `{line}`"
     if is_saved:
         return f"to run your files, apply or save {name} again, and retry with --latest"
     return "to run your files, submit the job anew"
@@ -145,7 +134,7 @@ def _remedy(name: str, flag: str, occasion: Occasion, *, is_saved: bool) -> str:
 
 def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None:
     """Warn if your spec has both a path and a stored copy, and the files at that path differ."""
-    sendings, comparison = Sendings(str(spec.get("name") or "")), _Comparison(call)
+    sendings, comparison = Sendings(str(spec.get("name") or "")), Comparison(call)
 
     def check(job: dict[str, Any]) -> dict[str, Any]:
         placed = {}
@@ -157,7 +146,7 @@ def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None
         for copy, edited in comparison.edits(placed).items():
             is_script = _is_script(copy, placed[copy])
             is_replaceable = copy.key == "files" and not is_script
-            if paths := set(_unsent(edited, job, start)) if is_replaceable else edited:
+            if paths := set(unsent(edited, job, start)) if is_replaceable else edited:
                 text = f"the spec has a stored copy of {copy.label}, but yours differs"
                 text += "" if placed[copy].name or is_script else f" in {_some(paths)}"
                 remedy = f"to send your files, {_correction(copy, placed[copy], start)}"
@@ -167,9 +156,7 @@ def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None
     map_jobs(spec, check)
 
 
-def _beside(
-    copy: Copy, job: dict[str, Any], start: Path, comparison: _Comparison
-) -> Sending | None:
+def _beside(copy: Copy, job: dict[str, Any], start: Path, comparison: Comparison) -> Sending | None:
     """Return a copy's path as your spec names it, unless that lacks most of the copy's files."""
     if "\0" in copy.label or not os.path.exists(path := _named(copy, start)):  # noqa: PTH110
         return None
@@ -191,7 +178,7 @@ def _named(copy: Copy, start: Path) -> Path:
     return absolute(start / os.path.expanduser(copy.label))  # noqa: PTH111 - never raises
 
 
-def _unsent(paths: set[Path], job: dict[str, Any], start: Path) -> Iterator[Path]:
+def unsent(paths: set[Path], job: dict[str, Any], start: Path) -> Iterator[Path]:
     """Leave out the files that the job's plain paths send too."""
     sent = [path for path, _ in located(job, start)]
     return (file for file in paths if not any(is_sent_by(file, path) for path in sent))
@@ -220,10 +207,4 @@ def _correction(copy: Copy, sending: Sending, start: Path) -> str:
 
 
 def _some(paths: Iterable[Path]) -> str:
-    return some_of(list(map(_from_here, paths)))
-
-
-def _from_here(path: Path | str) -> str:
-    """Name a path from the current folder, if it is in that."""
-    here = os.path.realpath(".")
-    return str(Path(path).relative_to(here) if Path(path).is_relative_to(here) else path)
+    return some_of(list(map(from_here, paths)))

@@ -9,12 +9,13 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from actors.core.files.patterns import Patterns
 from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
-from jobd.client.workspace_questions import ask_workspace, note_choices
+from jobd.client.workspace_questions import ask_workspace, note_download
 from jobd.files.downloads.download import Download, ReadChunks, write_replanning
 from jobd.files.downloads.merge import Before
 from jobd.files.downloads.received import Received
@@ -154,8 +155,7 @@ class JobDownload:
         def plan(files: TaskFiles) -> Download:
             workspace = None
             if job is not None and not self.checkpoint:
-                is_complete = not (self.live or self.is_kept or files.skipped)
-                workspace = WorkspaceDownload.of(folder, job, sent, is_complete=is_complete)
+                workspace = WorkspaceDownload.of(received, job, sent)
             return Download(
                 files.read_chunks,
                 files.set,
@@ -169,6 +169,7 @@ class JobDownload:
                 before=before,
                 overwrite=overwrite,
                 renew=self.renew or workspace is not None,
+                is_checkpoint=self.checkpoint,
                 workspace=workspace,
                 success=self._success(job, files),
             )
@@ -182,8 +183,9 @@ class JobDownload:
                 self.written += planned.paths
                 if files.skipped:
                     self.warn(skipped_file(f"the node could not keep {'; '.join(files.skipped)}"))
-        is_current = before is not None or self.is_kept or self.live is not None
-        note_choices(self.call, folder, self.job_id, job, plans, is_current=is_current)
+            is_current = before is not None or self.is_kept or self.live is not None
+            whole = self._whole_paths(job)
+            note_download(self.call, received, job, plans, whole, is_current=is_current)
         unmatched = [path for path in self.paths if all(path in task.unmatched for task in done)]
         return Downloaded(
             sum(task.files for task in done),
@@ -191,6 +193,15 @@ class JobDownload:
             sum(task.received_bytes for task in done),
             tuple(unmatched),
         )
+
+    def _whole_paths(self, job: dict[str, Any] | None) -> list[str]:
+        """Return the paths that are downloaded with all of their contents."""
+        wanted = Patterns(self.paths or ["."])
+        if self.is_kept or self.live:
+            return wanted.exact_paths()
+        artifacts = Patterns(artifact_paths(job["spec"]) if job else ())
+        named = {*wanted.exact_paths(), *artifacts.exact_paths()}
+        return [path for path in named if wanted.covers(path) and artifacts.covers(path)]
 
     def _sets(self, job: dict[str, Any] | None, is_cut_off: bool) -> list[TaskFiles]:
         if self.live:

@@ -20,6 +20,7 @@ from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
 from jobd.client.spec_warnings import log_spec_warnings, mention_place
+from jobd.files.answers import Use
 from jobd.files.local_paths import has_local_paths
 from jobd.files.spec_values import default_warnings, read_spec_values, with_whole_jobs
 
@@ -28,7 +29,7 @@ _HERE: Final = Path()
 
 
 def with_spec(
-    operation: Operation[T], spec: Spec, *, uploads: bool = True, resumed: str = ""
+    operation: Operation[T], spec: Spec, *, uploads: bool = True, resumed: str = "", use: Use = None
 ) -> Flow[T]:
     """Perform an operation whose body is a spec, with file sets instead of local paths."""
     written = spec
@@ -39,7 +40,7 @@ def with_spec(
 
         yield Work(lambda call: check_spec_files(call, values, start))
     if has_local_paths(values):
-        spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed)
+        spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed, use=use)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation
     result: T = yield operation.with_body(_document(spec))
     if uploads:  # or else the warnings are what the caller has asked for
@@ -99,14 +100,16 @@ def lost_warnings(pipeline: Spec) -> list[SpecWarning]:
 
 
 def sent_values(
-    values: Any, start: Path = Path(), *, uploads: bool = True, resumed: str = ""
+    values: Any, start: Path = Path(), *, uploads: bool = True, resumed: str = "", use: Use = None
 ) -> Flow[Any]:
     """Return the values of a spec with file sets instead of local paths."""
     if not has_local_paths(values):
         return values
     from jobd.client.transfers import with_uploaded_sets
 
-    return (yield Work(partial(with_uploaded_sets, values, start, uploads, resumed=resumed)))
+    return (
+        yield Work(partial(with_uploaded_sets, values, start, uploads, resumed=resumed, use=use))
+    )
 
 
 def sent_release(archive: Path) -> Flow[dict[str, str]]:

@@ -17,6 +17,7 @@ from jobd.client.flow import Call
 from jobd.client.operation import body_of
 from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.workspace_runs import Sender, with_all_sets
+from jobd.files.answers import Answers, Use, by_path
 from jobd.files.choosing.ignore import CREDENTIALS
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import artifact_paths
@@ -30,12 +31,14 @@ from jobd.notices import ignoring, mention, report_once
 
 
 def with_uploaded_sets(
-    values: Any, start: Path, uploads: bool, call: Call, resumed: str = ""
+    values: Any, start: Path, uploads: bool, call: Call, resumed: str = "", use: Use = None
 ) -> Any:
     """Return the values of a spec with file sets, which are only computed unless `uploads`."""
     with ignoring(values):
         values = with_env_files(values, start, report_once)
-        sender = Sender(call, partial(_send, call, uploads), is_dry_run=not uploads)
+        sender = Sender(
+            call, partial(_send, call, uploads), not uploads, answers=Answers(by_path(use))
+        )
         sent = with_all_sets(values, start, earlier_jobs(call, resumed), sender)
         if uploads:
             warn_of_scripts(values, start, "mapping", call)

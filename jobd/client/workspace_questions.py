@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,8 +20,10 @@ from actors.model.workspace_files import AskedFile, HeldFile
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call
 from jobd.files.downloads.download import Download
-from jobd.files.workspaces.chosen_downloads import choose
+from jobd.files.downloads.received import Received
+from jobd.files.workspaces.download_folders import keep_apart, take_folders
 from jobd.files.workspaces.local_workspace import LocalWorkspace
+from jobd.files.workspaces.workspace_downloads import choose
 
 _ASKING_S: Final = 5.0
 _FILES_IN_REQUEST: Final = 5000
@@ -53,39 +56,28 @@ def _pages(files: Iterable[AskedFile]) -> Iterator[list[AskedFile]]:
         yield page
 
 
-def has_artifacts(call: Call, job_id: str) -> bool:
-    """Return whether the cluster still has a job's artifacts."""
-    with suppress(JobdError):
-        return bool(call(Ops.list_results(job_id, limit=1))["items"])
-    return False
-
-
-def note_choices(
+def note_download(
     call: Call,
-    folder: Path,
-    job_id: str,
+    received: Received,
     job: Mapping[str, Any] | None,
     plans: Iterable[Download],
+    whole_paths: Collection[str],
     *,
     is_current: bool,
 ) -> None:
-    """Remember the downloads into a workspace's local folder that the workspace doesn't have.
+    """Note what a download into a workspace's local folder means for its later runs.
 
     A download `is_current` if it has its folder's files as they are now, as with `--get`.
     """
-    if (local := LocalWorkspace.around(folder)) is None:
+    if (local := LocalWorkspace.around(received.folder)) is None:
         return
     with suppress(JobdError):  # the download itself has succeeded
-        if (mark := local.mark()) is None:
-            return
-        inside = Path(os.path.realpath(folder)).relative_to(local.folder)
-        is_own = job is not None and job["spec"].get("workspace") == {"id": mark.id}
-        if is_own and not inside.parts and (is_current or _is_newest(call, mark.id, job_id)):
-            return
         entries = [entry for plan in plans for entry in plan.downloads()]
-        choose(local, inside, entries, job_id, lambda files: ask_workspace(call, mark.id, files))
-
-
-def _is_newest(call: Call, workspace_id: str, job_id: str) -> bool:
-    found = call(Ops.get_workspace(workspace_id))
-    return bool(found["last_job"] == job_id)
+        if inside := Path(os.path.realpath(received.folder)).relative_to(local.folder).parts:
+            keep_apart(local, "/".join(inside), entries)
+            return
+        take_folders(local, received, whole_paths, entries)
+        if job is None or not local.is_for(id_ := job["spec"].get("workspace", {}).get("id")):
+            return
+        is_newest = is_current or call(Ops.get_workspace(id_))["last_job"] == job["id"]
+        choose(received, entries, None if is_newest else partial(ask_workspace, call, id_))

@@ -8,49 +8,46 @@ import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from actors import limits
-from actors.core.files.patterns import Patterns
-from actors.core.files.unreceived import Line, unreceived_notice
-from actors.core.files.workspace_update import LOCAL_STATE
+from actors.core.files.workspace_update import ANSWERS_SCHEMA, LOCAL_STATE
 from actors.core.text.sizes import size_text
 from actors.core.text.workspace_refusals import workspace_refusal, workspace_remedy
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from actors.folders.resuming import Version
 from actors.model.ids import make_id
 from actors.model.notice import Notice
+from actors.model.workspace_files import AskedFile, HeldFile
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
-from jobd.client.workspace_questions import ask_workspace, has_artifacts
+from jobd.client.workspace_questions import ask_workspace
+from jobd.files.answers import Answers
 from jobd.files.choosing.selection import check_not_home
 from jobd.files.local_paths import has_project, names_workspace
 from jobd.files.outputs import EarlierJobs
+from jobd.files.resumed_downloads import with_resumed_sets
 from jobd.files.sendings import record
-from jobd.files.sizes import some_of
 from jobd.files.sources import Source, with_sets
-from jobd.files.workspaces.ignored_paths import IgnoredPaths
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
 from jobd.files.workspaces.workspace_review import Cluster
-from jobd.files.workspaces.workspace_sending import with_workspace_sets
+from jobd.files.workspaces.workspace_sending import Run, with_workspace_sets
 from jobd.notices import mention, report
 
 
 class Sender(NamedTuple):
-    """`confirm` asks the user a question, if there is a terminal. `line` adds flags to a command.
+    """`confirm` asks the user whether to continue in a workspace, if there is a terminal.
 
-    `discard` gets the sent files in place of which a workspace keeps its own versions. `seen`
-    has the versions of the local files that `--get` has noted, which spares a second look at each.
+    `seen` has the versions of the files in the current folder that `--get` has just noted.
     """
 
     call: Call
     send: Callable[[Source], str]
     is_dry_run: bool
     confirm: Callable[[str], bool] | None = None
-    line: Line | None = None
-    discard: Callable[[Sequence[Path]], object] = lambda _: None
+    answers: Answers = Answers()
     seen: Mapping[str, Version] = {}
 
 
@@ -69,9 +66,11 @@ def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) 
 
 
 def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> Any:
-    if (local := _local_workspace(spec, start, sender.seen)) is None:
+    if (local := _local_workspace(spec, start)) is None:
         if earlier.resumed and isinstance(spec, dict) and "workspace" in spec and has_project(spec):
             mention("the job continues in another folder's workspace, which gets these files")
+        if earlier.resumed and _keeps_its_folder(sender.call, spec, earlier.resumed):
+            return with_resumed_sets(spec, start, sender.send, earlier, sender.answers)
         return with_sets(spec, start, sender.send, earlier)
     if (mark := local.mark()) is None:
         mark = _former_mark(local, sender)
@@ -91,36 +90,57 @@ def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> 
         "project": spec.get("project") or spec["workspace"],
         "workspace": {"id": workspace_id},
     }
-    cluster = None if sender.is_dry_run else _cluster(sender.call, workspace_id, found, earlier)
-    delivery = with_workspace_sets(job, start, sender.send, earlier, local, cluster)
-    sender.discard(delivery.discarded)
-    if delivery.unreceived:
-        has_flags = sender.line is not None
-        report(unreceived_notice(delivery.unreceived, sender.line, has_flags=has_flags))
-    return delivery.job
+    seen = sender.seen if sender.seen and local.folder == Path.cwd() else {}
+    if sender.is_dry_run:  # it asks nobody, and uses no stored set
+        alone = Cluster(lambda _: {}, False, lambda _: False, lambda: None)
+        run = Run(alone, Answers({"": "theirs", **sender.answers.given}), seen, is_dry=True)
+    else:
+        run = Run(
+            _cluster(sender.call, workspace_id, found, is_new=mark is None), sender.answers, seen
+        )
+    return with_workspace_sets(job, start, sender.send, earlier, local, run)
+
+
+def _keeps_its_folder(call: Call, spec: Any, resumed: str) -> bool:
+    """Return whether a resume works in the folder of the job that it resumes."""
+    if not isinstance(spec, dict):
+        return False
+    if isinstance(checkpoint := spec.get("checkpoint"), dict) and "folder" in checkpoint:
+        return bool(checkpoint["folder"])
+    return bool(call(Ops.get_job(resumed))["spec"].get("checkpoint", {}).get("folder"))
 
 
 def _cluster(
-    call: Call, workspace_id: str, found: dict[str, Any] | None, earlier: EarlierJobs
+    call: Call, workspace_id: str, found: dict[str, Any] | None, *, is_new: bool
 ) -> Cluster:
-    @cache
-    def artifacts(job_id: str) -> Patterns:
-        return Patterns(earlier.artifacts_of(job_id) if has_artifacts(call, job_id) else ())
+    def ask(files: Sequence[AskedFile]) -> Mapping[str, HeldFile]:
+        if is_new or (found is not None and not found["node"]):  # no run has started there
+            return {file.path: HeldFile("missing", "missing") for file in files}
+        return ask_workspace(call, workspace_id, files)
+
+    def check_upgraded() -> None:
+        with suppress(Forbidden):
+            if call(Ops.get_cluster())["level"] < ANSWERS_SCHEMA:
+                raise Conflict(
+                    "a workspace can set a deleted download aside only once all nodes are upgraded",
+                    remedy="Until then, delete its copy with `jobctl workspace delete DIR PATH`.",
+                )
 
     return Cluster(
-        ask=partial(ask_workspace, call, workspace_id),
-        supplies=lambda job_id, path: artifacts(job_id).covers(path),
-        is_idle=found is not None and not found["runs"],
+        ask=ask,
+        is_idle=is_new or (found is not None and not found["runs"]),
+        has_set=lambda digest: call(Ops.put_file_set(digest))["state"] == "stored",
+        check_upgraded=check_upgraded,
     )
 
 
-def _local_workspace(spec: Any, start: Path, seen: Mapping[str, Version]) -> LocalWorkspace | None:
+def _local_workspace(spec: Any, start: Path) -> LocalWorkspace | None:
     """Return the folder that a job sends to its workspace, if any. Raises InvalidInput."""
     if not isinstance(spec, dict) or not (given := spec.get("workspace")) or "jobs" in spec:
         return None
 
     def at(path: Any) -> LocalWorkspace:
-        return LocalWorkspace(start / os.path.expanduser(path), seen)  # noqa: PTH111 - never raises
+        return LocalWorkspace(start / os.path.expanduser(path))  # noqa: PTH111 - never raises
 
     project = at(spec["project"]) if has_project(spec) else None
     if not names_workspace(spec):  # a resume or a printed spec has the id
@@ -174,9 +194,6 @@ def _former_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
         question = "Continue in that workspace, instead of starting a new one?"
         if sender.confirm(f"{_lost_mark_fact(found)}. {question}"):
             local.return_to(found["id"])
-            # They may have gone by accident, together with the mark.
-            if gone := local.forget_sent(IgnoredPaths(local).deletions()):
-                report(_kept_files_notice(local, gone))
             return local.mark()
     return None
 
@@ -204,15 +221,6 @@ def _left_behind_notice(local: LocalWorkspace, found: dict[str, Any]) -> Notice:
         f"to return there, run `jobctl workspace delete {shlex.quote(local.as_typed)} --all` "
         "after this run, and start the next run in a terminal; to give up the old files, run "
         f"`jobctl workspace delete {found['id']} --all`",
-    )
-
-
-def _kept_files_notice(local: LocalWorkspace, gone: Sequence[str]) -> Notice:
-    line = shlex.join(["jobctl", "workspace", "delete", local.as_typed, "--", *sorted(gone)[:20]])
-    return Notice(
-        "workspace_keeps_files",
-        f"your folder no longer has {some_of(gone)}, which the workspace keeps",
-        f"if you have deleted these files on purpose, run `{line}`",
     )
 
 

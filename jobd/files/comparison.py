@@ -9,10 +9,8 @@ from pathlib import Path
 
 from actors.core.files.listing import FileEntry
 from actors.folders.packing import Found, pack
-from jobd.files.digest_cache import DigestFile
 from jobd.files.downloads.received import Received
 from jobd.files.sources import Source, select
-from jobd.files.workspaces.local_workspace import LocalWorkspace
 
 
 def differences(stored: Iterable[FileEntry], local: Iterable[FileEntry]) -> dict[str, str]:
@@ -41,7 +39,7 @@ def edits_in(source: Source, stored: Sequence[FileEntry]) -> set[Path]:
     def has_other_size(file: Found) -> bool:
         return stat.S_ISREG(file.stat.st_mode) and file.stat.st_size != sizes.get(file.path)
 
-    found, digests = select(source).found, DigestFile(source.path)
+    found, digests = select(source).found, source.digests()
     read = pack((file for file in found if not has_other_size(file)), cache=digests, strict=False)
     digests.save()
     paths = {file.path for file in found if has_other_size(file)}
@@ -53,13 +51,10 @@ def edits_in(source: Source, stored: Sequence[FileEntry]) -> set[Path]:
 
 def _without_downloads(files: set[Path]) -> set[Path]:
     """A download is recorded for its destination, which may be any folder above the file."""
-    received_in, workspace_in = cache(Received), cache(LocalWorkspace)
+    received_in = cache(Received)
 
     def is_download(file: Path, folder: Path) -> bool:
-        received, workspace = received_in(folder), workspace_in(folder)
-        path = "/".join(file.parts[len(folder.parts) :])
-        if path in workspace.receipts:
-            return workspace.state_of(path) != "edited"
+        received, path = received_in(folder), "/".join(file.parts[len(folder.parts) :])
         return path in received and received.job_of(path) is not None
 
     return {file for file in files if not any(is_download(file, top) for top in file.parents)}

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from actors.core.files.nesting import folders_of, is_inside
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, walk
 from jobd.files.choosing.ignore import IGNORED
@@ -61,11 +62,11 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     if outputs == Outputs():
         return selection
     found = {entry.path: entry for entry in selection.found}
-    found = _without(found, (*outputs.superseded, *outputs.in_workspace))
+    found = without_paths(found, (*outputs.superseded, *outputs.in_workspace))
     if outputs.in_workspace and (ignored := selection.left_out.get(IGNORED)):
         downloads = set(outputs.in_workspace)
         ignored[:] = [path for path in ignored if not _has_only(folder, path, downloads)]
-    known = _folders_of(outputs.in_workspace)  # a job may have deleted them there since
+    known = folders_of(outputs.in_workspace)  # a job may have deleted them there since
     for path in outputs.folders.made:
         parent = path.rpartition("/")[0]
         is_in_real_folder = not parent or (parent in found and is_folder(found[parent].stat))
@@ -89,22 +90,13 @@ def _has_only(folder: Path, path: str, downloads: Collection[str]) -> bool:
     return False
 
 
-def _without(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
+def without_paths(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
     """Remove files and the folders that they leave empty, which could pass for checkpoints."""
     if not paths:
         return found
     files = {path for path, entry in found.items() if not is_folder(entry.stat)}.difference(paths)
-    gone = {*paths, *(_folders_of(paths) - _folders_of(files))}
-    return {
-        path: entry
-        for path, entry in found.items()
-        if gone.isdisjoint({path, *_folders_of([path])})
-    }
-
-
-def _folders_of(paths: Iterable[str]) -> set[str]:
-    parents = {path.rpartition("/")[0] for path in paths} - {""}
-    return parents | _folders_of(parents) if parents else set()
+    gone = {*paths, *(folders_of(paths) - folders_of(files))}
+    return {path: entry for path, entry in found.items() if not is_inside(gone, path)}
 
 
 def incoming_artifacts(job: dict[str, Any], earlier: EarlierJobs) -> list[str]:

@@ -123,7 +123,8 @@ def _source_of(copy: Copy, sources: Sequence[tuple[str, Source]]) -> Source | No
     """A path is sent only once, even if the steps of a pipeline spell it differently."""
     same = [source for digest, source in sources if digest == copy.digest]
     source = max(same, key=lambda source: source.written == copy.label, default=None)
-    return None if source is None or source.is_temporary else source
+    is_typed = source is not None and not source.is_temporary and source.chosen is None
+    return source if is_typed else None
 
 
 def _project_keys(

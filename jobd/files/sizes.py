@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection
+from pathlib import Path
 from typing import Final
 
 from actors.core.text.sizes import size_text
@@ -19,3 +21,9 @@ def some_of(paths: Collection[str]) -> str:
     """Return the first few paths, and the number of the others."""
     more = f" and {len(paths) - _NAMED:,} more" if len(paths) > _NAMED else ""
     return ", ".join(sorted(paths)[:_NAMED]) + more
+
+
+def from_here(path: Path | str) -> str:
+    """Name a real path from the current folder, if it is in that."""
+    here = os.path.realpath(".")
+    return str(Path(path).relative_to(here) if Path(path).is_relative_to(here) else path)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from pathlib import Path, PurePath
 from stat import S_ISLNK
@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 from actors.core.files.links import Links
 from actors.core.files.patterns import Patterns
 from actors.core.files.times import encode_times
+from actors.core.files.workspace_update import LOCAL_STATE
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.errors import InvalidInput
 from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
@@ -65,6 +66,14 @@ class Source(NamedTuple):
     outputs: Outputs = Outputs()
     has_only_folders: bool = False  # those of its `outputs`
     is_bookkeeping: bool = False  # the job never sees it
+    chosen: Sequence[Found] | None = None  # its files, which a workspace has from earlier runs
+
+    def digests(self) -> DigestFile:
+        """Return the cache of its digests. Each kind of selection from a folder has its own."""
+        if self.build is not None:
+            return DigestFile(self.path / DOCKERIGNORE / "build")
+        is_mixed = self.chosen is not None and not self.is_addition
+        return DigestFile(self.path / LOCAL_STATE if is_mixed else self.path)
 
 
 class Prepared(NamedTuple):
@@ -298,7 +307,7 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
         list(read_modules((name, file) for name, file in files if file.is_file()))
     ignore_file = JOBDIGNORE if source.build is None else DOCKERIGNORE
     _check_links(selection.found, ignore_file)
-    cache = DigestFile(source.path)
+    cache = source.digests()
     total = sum(each.stat.st_size for each in selection.found)
     packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))
     if not (source.is_temporary or source.has_only_folders):
@@ -317,8 +326,8 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
 
 def select(source: Source) -> Selection:
     """Return the files of a source, without reading them. Raises InvalidInput, TooLarge."""
-    if source.has_only_folders:
-        return Selection([], {}, [])
+    if source.has_only_folders or source.chosen is not None:
+        return Selection(list(source.chosen or ()), {}, [])
     if source.name or source.is_temporary:
         return Selection(list(walk(source.path, source.name)), {}, [])
     if source.build is not None:

@@ -11,7 +11,6 @@ from actors.core.files.listing import digest_of
 from actors.errors import Unavailable
 from actors.folders.packing import FileChanged, Packed
 from actors.model.notice import Notice
-from jobd.files.digest_cache import DigestFile
 from jobd.files.sources import Prepared
 from jobd.files.transfer import Progress, in_any_order
 
@@ -84,7 +83,7 @@ def _send_missing(
             if progress is not None and is_data:
                 progress("sending", min(total, total - state["missing_bytes"] + sent), total)
     except FileChanged:
-        DigestFile(prepared.source.path).forget()
+        prepared.source.digests().forget()
         raise
     return sent
 

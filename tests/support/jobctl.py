@@ -57,9 +57,9 @@ class InProcess:
 
 
 @contextmanager
-def answering(*answers: bool) -> Iterator[None]:
+def answering(*answers: bool | str) -> Iterator[None]:
     """Give `InProcess` a terminal, at which you answer exactly these questions."""
-    keyboard = io.StringIO("".join("y\n" if answer else "n\n" for answer in answers))
+    keyboard = io.StringIO("".join(f"{ {True: 'y', False: 'n'}.get(it, it) }\n" for it in answers))
     keyboard.isatty = lambda: True
     with patch("sys.stdin", keyboard), patch("jobd.cli.base.stdio._Outlet.isatty", lambda _: True):
         yield

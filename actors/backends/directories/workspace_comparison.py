@@ -11,8 +11,9 @@ from msgspec.structs import replace
 from actors.backends.job_files.sent_files import Stamp, read_sent, stamp_at
 from actors.core.disk.workspace_paths import last_deletion_ms
 from actors.core.files.listing import check_path
-from actors.core.files.unreceived import OutOfTime, differs_by_stamp
 from actors.core.files.work_port import DIGESTS, FILES, Check
+from actors.core.files.workspace_conflicts import OutOfTime, differs_by_stamp
+from actors.core.files.workspace_update import contents_in
 from actors.errors import InvalidInput
 from actors.folders.known_digests import KnownDigests
 from actors.folders.packing import pack, walk
@@ -22,6 +23,11 @@ from actors.system.replace_file import replace_file
 
 class _Mismatch(Exception):
     pass
+
+
+def stamp_text(stamp: Stamp | None) -> str:
+    """Return a file's stamp as clients get it."""
+    return f"{stamp.size_bytes}@{stamp.modified_ns}" if stamp else "missing"
 
 
 class Comparison:
@@ -57,9 +63,14 @@ class Comparison:
 
     def _by_stamp(self, asked: AskedFile) -> HeldFile:
         stamp = stamp_at(self._top, asked.path)
-        text = f"{stamp.size_bytes}@{stamp.modified_ns}" if stamp else "missing"
-        deleted_ms = last_deletion_ms(self._sent.deleted, asked.path)
-        held = HeldFile(self._origin(asked.path, stamp), text, deleted_ms=deleted_ms)
+        received = self._sent.files.get(asked.path)
+        held = HeldFile(
+            self._origin(asked.path, stamp),
+            stamp_text(stamp),
+            deleted_ms=last_deletion_ms(self._sent.deleted, asked.path),
+            received=contents_in(received.version) if received else "",
+            settled=self._sent.settled.get(asked.path, ""),
+        )
         if asked.chunks is None:
             return held
         return replace(

@@ -16,30 +16,31 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.backends.directories.folder_update import FolderUpdate
 from actors.backends.directories.work_directories import WorkDirectories, hand_over
-from actors.backends.directories.workspace_files import WorkspaceUpdate
 from actors.backends.disks.disk import refusing
 from actors.backends.engines.engine_files import Connect, unlock
 from actors.backends.folder_store.container_runs import before_command, before_container
 from actors.backends.job_files.linked_files import Layout, Layouts, mark_linked, unlink_sent
 from actors.backends.job_files.secret_files import delete_secret_files, write_secret_files
 from actors.backends.job_files.sent_files import (
+    FOLDER,
     SENT,
     SentFiles,
     commit,
-    folders_above,
     read_sent,
+    stamp_at,
     stamp_of,
-    update,
 )
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
 from actors.core.files.listing import Read
+from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending
 from actors.core.files.times import as_arriving
 from actors.core.files.work_port import FILES, REPLACEABLE, Check
-from actors.core.job.files.leftovers import unreplaced_notice
+from actors.core.files.workspace_update import LocalChanges
 from actors.folders.access_lists import keep_deletable
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
@@ -76,9 +77,14 @@ class JobDirectories:
     def notices(self, folder: str, job_id: str) -> tuple[Notice, ...]:
         """Return the notices about the update in which a job's files have arrived."""
         sent = read_sent(self._work.path(folder))
-        if sent.job_id != job_id:
-            return ()
-        return (unreplaced_notice(sent.unreplaced),) if sent.unreplaced else sent.notices
+        return sent.notices if sent.job_id == job_id else ()
+
+    @refusing(_WHAT)
+    def received_folders(self, folder: str, wanted: Mapping[str, str]) -> set[str]:
+        """Return those of a run's `folders` that are there, and that its predecessor had too."""
+        directory = self._work.path(folder)
+        same = wanted.items() & read_sent(directory).folders.items()
+        return {path for path, _ in same if stamp_at(directory / FILES, path) == FOLDER}
 
     @refusing(_WHAT)
     def send(
@@ -89,7 +95,7 @@ class JobDirectories:
         with self._arriving(folder, check) as arriving:
             sent = read_sent(directory)
             if sending.visit is not None and sending.is_mounted:
-                before_container(directory, sent, sending.visit.changes.own_downloads)
+                before_container(directory, sent, (sending.changes or LocalChanges()).own_downloads)
             elif sending.visit is not None:
                 before_command(directory, sent, self._connect, check)
             if not sending.is_for_pool:
@@ -103,20 +109,29 @@ class JobDirectories:
             entries = as_arriving(
                 sending.entries, now_ns, in_seconds=sending.is_for_pool, are_new=bool(sent.job_id)
             )
-            write_files(entries, arriving, read, check, earlier.linker(check) if earlier else None)
+            self._unlock(directory, sent, sending, check)
+            update = FolderUpdate(directory, read_sent(directory), sending, check)
+            linker = earlier.linker(check) if earlier else None
+            write_files(update.needed(entries), arriving, read, check, linker)
             add(arriving)
             if sending.is_mounted:
                 _share(directory, arriving)
-            touched = {*sent.files, *(each.path for each in entries)}
-            touched = {FILES, *(f"{FILES}/{path}" for path in touched)}
-            unlock(directory, self._connect, check, touched.__contains__)
-            if sending.visit is not None:
-                WorkspaceUpdate(directory, arriving, sending, sending.visit, check).run()
-                return
-            done = SentFiles(sources=sending.sources, job_id=sending.job_id)
-            update(directory, arriving, sending.version_of, done, check)
+            update.run(arriving)
             if may_link:
                 self._layouts.add(sending.entries, Layout(directory, now_ns))
+
+    def _unlock(self, directory: Path, sent: SentFiles, sending: Sending, check: Check) -> None:
+        """Open the folders in which an update may change something."""
+        changes = sending.changes or LocalChanges()
+        asked = {*changes.given_up, *(download.file.path for download in changes.unchecked)}
+        paths = {*asked, *folders_of(asked), *(entry.path for entry in sending.entries)}
+
+        def is_touched(path: str) -> bool:
+            inside = path.removeprefix(f"{FILES}/")
+            is_sent = inside in sent.files and not is_inside(sending.spared, inside)
+            return path == FILES or is_sent or inside in paths
+
+        unlock(directory, self._connect, check, is_touched)
 
     @refusing(_WHAT)
     def admit(
@@ -160,7 +175,7 @@ class JobDirectories:
         listed = set(filter(replaceable.covers, image.files.keys() - sent.files.keys()))
         if not listed:
             return
-        is_wanted = {*listed, *folders_above(listed)}.__contains__
+        is_wanted = {*listed, *folders_of(listed)}.__contains__
         unlock(top, self._connect, check, is_wanted)
         unchanged = set()
         for found in walk(top, keep=lambda path, _: is_wanted(path), skipped=[]):

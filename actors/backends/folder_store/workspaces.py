@@ -18,9 +18,10 @@ from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.engines.engine_files import Connect, unlock
 from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
-from actors.backends.job_files.sent_files import ImageFiles, commit, folders_above, read_sent
+from actors.backends.job_files.sent_files import ImageFiles, commit, read_sent
 from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, with_deletion
 from actors.core.files.kept import workspace_folder
+from actors.core.files.nesting import folders_of
 from actors.core.files.work_port import FILES, GENERATION, Check
 from actors.core.files.workspace_update import LastVisit
 from actors.model.workspace_files import AskedFile, HeldFile
@@ -105,7 +106,7 @@ class WorkspaceDirectories:
         """Measure the paths of a deletion, and make sure that each of them can be deleted."""
         top = self._top(asked.workspace_id, checkpoint=asked.checkpoint)
         inside = [f"{top.name}/{path}" for path in asked.paths]
-        above = folders_above(inside)
+        above = folders_of(inside)
         unlock(top.parent, self._connect, check, lambda e: e in above or _is_inside(e, inside))
         return [PathSize(path, size_inside(top, path, check)) for path in asked.paths]
 
@@ -126,8 +127,9 @@ class WorkspaceDirectories:
         directory = self._work.path(workspace_folder(asked.workspace_id))
         sent = read_sent(directory)
         deleted = with_deletion(sent.deleted, asked.paths, now_ms)
+        image = _without(sent.image, asked)
         try:
-            commit(directory, replace(sent, deleted=deleted, image=_without(sent.image, asked)))
+            commit(directory, replace(sent, deleted=deleted, image=image, folders={}))
         except OSError:
             return False
         return True

@@ -1,10 +1,8 @@
-"""Tell the files that were sent to a job from those that it wrote, and send changes to its folder.
+"""Tell the files that were sent to a job from those that it wrote.
 
 A file counts as sent while it has the size and the modification time with which it arrived.
 Contents can't tell, because a deterministic job writes the very file that an earlier run returned.
-
-An update first records the stamps of the arriving files beside the old stamps, and then moves the
-files in. After a crash at any point, no sent file looks written, so the update can be repeated.
+`directories/folder_update.py` sends changes to a folder.
 """
 
 from __future__ import annotations
@@ -12,13 +10,12 @@ from __future__ import annotations
 import filecmp
 import os
 import stat
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final, NamedTuple
 
 import msgspec
-from msgspec.structs import replace
 
 from actors.backends.disks.disk import sync_path
 from actors.backends.disks.syncfs import sync_file_system
@@ -67,17 +64,17 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     arriving: dict[str, list[Stamp]] = {}  # before and after updates that haven't completed
     sources: str = ""  # identifies the spec's `files` of the last complete update
     job_id: str = ""  # of that update
-    unreplaced: tuple[str, ...] = ()  # the written files that it left as they were
+    unused: tuple[str, ...] = ()  # keeps the stored positions of the following fields
     start: str = ""  # the directory in which the last container started
     image: ImageFiles | None = None
     first_user: str = ""  # of the folder's first container; in a workspace, of the last run's
-    # Only a workspace has the following; see `workspace_files.py`.
-    path: str = ""  # at which the last job saw it
+    path: str = ""  # at which the last job saw a workspace
     was_isolated: bool = False
     missing: tuple[str, ...] = ()  # the sent files that jobs had deleted by the last update
     notices: tuple[Notice, ...] = ()  # of that update
-    sendings: dict[str, str] = {}  # the `sends` of the updates so far
+    folders: dict[str, str] = {}  # as in the changes of that update
     deleted: dict[str, int] = {}  # the paths that users have deleted, with their times in ms
+    settled: dict[str, str] = {}  # the id of the last answer or unchecked download, by path
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
         """Return the stamp with which a file arrived, or None if the job has written it."""
@@ -111,67 +108,6 @@ def note_unwritten(folder: Path, stamps: dict[str, Stamp]) -> None:
     (folder / SENT).write_bytes(msgspec.msgpack.encode(sent))
 
 
-def update(
-    folder: Path, arrived: Path, version_of: Callable[[str], str], done: SentFiles, check: Check
-) -> None:
-    """Move the files in `arrived` into a job folder, and delete the files that are no longer sent.
-
-    Files that the job has written stay as they are. `done` names the update. Raises OSError.
-    """
-    new, sent, top = dict(stamps_in(arrived, version_of, check)), read_sent(folder), folder / FILES
-    sent = _expecting(sent, new)
-    commit(folder, sent)
-    unreplaced, new_folders = set(), {}
-    for path in sorted({*sent.files, *sent.arriving}, reverse=True):
-        check()
-        if (there := stamp_at(top, path)) is None:
-            continue
-        if sent.find(path, there) is None:
-            unreplaced |= {path} if path not in new else set()
-        elif path not in new or (there == FOLDER) != (new[path] == FOLDER):
-            remove_entry(top / path, is_a_folder=there == FOLDER)
-    for path, stamp in sorted(new.items()):
-        check()
-        there, earlier = stamp_at(top, path), sent.files.get(path)
-        as_sent = earlier if there is None else sent.find(path, there)
-        if as_sent is not None and as_sent.version == stamp.version:
-            new[path] = as_sent  # it keeps its time for `make`, or stays deleted
-        elif there is not None and (as_sent is None or there == FOLDER):
-            unreplaced |= set() if is_same(arrived / path, top / path) else {path}
-        elif not move_in(arrived, top, path):
-            unreplaced.add(path)
-        elif stamp == FOLDER:
-            new_folders[path] = (arrived / path).lstat().st_mtime_ns
-    for path, time_ns in new_folders.items():
-        os.utime(top / path, ns=(time_ns, time_ns), follow_symlinks=False)
-    done = replace(done, start=sent.start, image=_uncovered(sent, new), first_user=sent.first_user)
-    commit(folder, replace(done, files=new, unreplaced=tuple(sorted(unreplaced))))
-
-
-def _uncovered(sent: SentFiles, new: dict[str, Stamp]) -> ImageFiles | None:
-    """Let the next attempt restore the image's version of each file that is no longer sent."""
-    image, dropped = sent.image, {*sent.files, *sent.arriving} - new.keys()
-    if image is None or dropped.isdisjoint(image.files):
-        return image
-    files = {path: stamp for path, stamp in image.files.items() if path not in dropped}
-    return replace(image, id="", files=files)
-
-
-def _expecting(sent: SentFiles, new: dict[str, Stamp]) -> SentFiles:
-    """Return the list for the time of an update. A missing file may then be the update's doing."""
-    files, arriving = {}, {path: list(stamps) for path, stamps in sent.arriving.items()}
-    for path, stamp in sent.files.items():
-        if path in new and new[path].version == stamp.version:
-            files[path] = stamp
-        else:
-            arriving.setdefault(path, []).append(stamp)
-    for path, stamp in new.items():
-        arriving.setdefault(path, []).append(stamp)
-    return SentFiles(
-        files, arriving, start=sent.start, image=sent.image, first_user=sent.first_user
-    )
-
-
 def stamps_in(
     top: Path, version_of: Callable[[str], str], check: Check
 ) -> Iterator[tuple[str, Stamp]]:
@@ -200,11 +136,6 @@ def stamp_at(top: Path, path: str) -> Stamp | None:
     return stamp
 
 
-def folders_above(paths: Iterable[str]) -> set[str]:
-    """Return the folders that lead to some relative paths."""
-    return {str(folder) for path in paths for folder in PurePosixPath(path).parents[:-1]}
-
-
 def remove_entry(path: Path, *, is_a_folder: bool) -> None:
     """Remove a file, or a folder that is empty."""
     if not is_a_folder:
@@ -213,8 +144,8 @@ def remove_entry(path: Path, *, is_a_folder: bool) -> None:
         path.rmdir()
 
 
-def move_in(arrived: Path, top: Path, path: str) -> bool:
-    """Put an entry in its place. Return False if the job has put a file or a link above it."""
+def move_in(arrived: Path, top: Path, path: str) -> None:
+    """Put an entry in its place. Only folders may be above that place."""
     for name in path.split("/"):
         arrived, top = arrived / name, top / name
         if not is_folder(status := arrived.lstat()):
@@ -222,9 +153,6 @@ def move_in(arrived: Path, top: Path, path: str) -> bool:
         elif not os.path.lexists(top):
             top.mkdir()
             top.chmod(stat.S_IMODE(status.st_mode))
-        elif not is_folder(top.lstat()):
-            return False
-    return True
 
 
 def is_same(sent: Path, written: Path) -> bool:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import PurePosixPath
 
 import msgspec
-from msgspec.structs import replace
 
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, digest_of
-from actors.core.files.workspace_update import MOUNT, Visit
+from actors.core.files.workspace_update import MOUNT, LocalChanges, Visit, sent_contents
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.model.job_files import FileSource, without_origins
 from actors.model.spec import JobSpec
@@ -40,7 +39,8 @@ def sources_of(
 class Sending:
     """A job's files. If the working directory `is_mounted`, any user may change them.
 
-    With `may_link`, they may be hard links to the same files in another job's folder.
+    With `may_link`, they may be hard links to the same files in another job's folder. The
+    `entries` lack the `spared` folders, which the workspace has already received as they are.
     """
 
     def __init__(
@@ -52,8 +52,13 @@ class Sending:
         is_mounted: bool,
         volumes: Mapping[str, str] = {},
         visit: Visit | None = None,
+        changes: LocalChanges | None = None,
+        spared: Collection[str] = (),
         may_link: bool = False,
     ) -> None:
+        self.changes, self.spared = changes, spared
+        # The previous release's clients don't say which of a resume's files are old downloads.
+        self.hides_downloads = visit is None and changes is None
         self.may_link = may_link
         self.visit = visit
         self.job_id = job_id
@@ -65,21 +70,22 @@ class Sending:
         self._datasets = spec.datasets
         self._volumes = volumes
 
+    def is_mount(self, path: str) -> bool:
+        """Return whether an arriving file is that of a dataset, or a volume's link."""
+        return path not in self._by_path
+
     def version_of(self, path: str) -> str:
         """Identify the contents of an entry, of a file of a dataset, or of a volume's link."""
-        contents = self._contents_of(path)
-        if self.visit is None:
-            return contents
-        if (entry := self._by_path.get(path)) is None:
-            return MOUNT + contents
-        download = self.visit.changes.edited_downloads.get(path, "")
-        return f"{contents}{download}@{entry.modified_ns}"
+        if self.is_mount(path):
+            return self._mounted_at(path) if self.visit is None else MOUNT + self._mounted_at(path)
+        entry = self._by_path[path]
+        tag = self.changes.edited_downloads.get(path, "") if self.changes else ""
+        contents = sent_contents(entry, tag)
+        return contents if self.visit is None else f"{contents}@{entry.modified_ns}"
 
-    def _contents_of(self, path: str) -> str:
+    def _mounted_at(self, path: str) -> str:
         if path in self._volumes:
             return self._volumes[path]
-        if (entry := self._by_path.get(path)) is not None:
-            return digest_of(msgspec.msgpack.encode(replace(entry, modified_ns=msgspec.UNSET)))
         return "".join(
             e.set for e in self._datasets if PurePosixPath(path).is_relative_to(e.folder)
         )

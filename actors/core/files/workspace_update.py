@@ -1,7 +1,7 @@
-"""Decide what the files of a run do to those in its workspace. Your edits win.
+"""Decide what the files of a job do to those in its workspace or resumed folder. Your edits win.
 
-Each path is compared with the version that the workspace last received, and not with the file that
-is there, which a job may have written. A version is `CONTENTS@TIME`.
+Each path is compared with the version that the folder last received, and not with the file that is
+there, which a job may have written. In a workspace, a version is `CONTENTS@TIME`.
 """
 
 from __future__ import annotations
@@ -10,9 +10,12 @@ from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
-from actors.core.files.listing import FileEntry, Read
+from actors.core.files.listing import FileEntry, Read, check_path, digest_of
+from actors.core.files.nesting import is_inside
 from actors.errors import InvalidInput
+from actors.model.job_files import FileSource
 from actors.model.notice import Notice
 from actors.model.workspace_files import AskedFile, There
 
@@ -20,28 +23,33 @@ LOCAL_STATE: Final = ".jobd-workspace"  # the folder on the user's machine, whic
 CHANGES_FILE: Final = "changes.json"  # among a run's files, it is in a folder of the same name
 REPLACED: Final = ".jobd-replaced"  # has the files that a download or an edit has replaced
 MOUNT: Final = "mount:"  # begins the version of a dataset's file or a volume's link
+ANSWERS_SCHEMA: Final = 13  # older nodes overlook `given_up`
 _CHANGES_BYTES: Final = 64 * 2**20
 
 
 class Download(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A file that you have downloaded. It `is_artifact` if `--from-job` can bring it too."""
+    """A download from an older run. `stamp` is that of the workspace's file then, if known."""
 
     file: AskedFile
-    job_id: str
-    is_artifact: bool = False
+    id: str = ""
+    stamp: str = ""
 
 
 class LocalChanges(msgspec.Struct, frozen=True, omit_defaults=True):
     """The facts about the user's folder that its files don't show."""
 
     gone: frozenset[str] = frozenset()  # they were once sent, and are no longer on the disk
-    downloads: frozenset[str] = frozenset()  # unchanged results of jobs outside the workspace
-    # An edit may restore the very version that was sent before the download of this job.
+    given_up: dict[str, str] = {}  # the id of the answer that has deleted each path
+    named: frozenset[str] = frozenset()  # they return if they were deleted as a whole
+    folders: dict[str, str] = {}  # `SET@TIMES` by target; the node skips a set that it has had
+    downloads: frozenset[str] = frozenset()  # they replace no file that a job has written
+    # An edit may restore the very version that was sent before a download, so it gets a tag.
     edited_downloads: dict[str, str] = {}
-    # Ignored paths, each with a digest of your files as this run or an earlier run has sent them.
-    sends: dict[str, str] = {}
-    relies_on: dict[str, str] = {}
-    unchecked: tuple[Download, ...] = ()  # the client couldn't learn whether the run gets them
+    # The run fails if an edit would replace another version than the download that you have edited,
+    # unless that edit is `yielding`. It also fails if the workspace has no `unchecked` download.
+    bases: tuple[AskedFile, ...] = ()
+    yielding: frozenset[str] = frozenset()
+    unchecked: tuple[Download, ...] = ()
     own_downloads: frozenset[str] = frozenset()  # unchanged results of the workspace, for an image
 
 
@@ -51,7 +59,6 @@ class Visit(NamedTuple):
     path: str
     is_isolated: bool
     notices: tuple[Notice, ...] = ()
-    changes: LocalChanges = LocalChanges()
     copies: Collection[str] = ()  # another job's artifacts; they count as written
 
 
@@ -64,33 +71,47 @@ class LastVisit(NamedTuple):
     was_container: bool
 
 
-def take_changes(entries: Sequence[FileEntry], read: Read) -> tuple[list[FileEntry], LocalChanges]:
-    """Separate a run's files from the changes that are sent among them. Raises InvalidInput."""
-    files = [entry for entry in entries if entry.path.partition("/")[0] != LOCAL_STATE]
+def read_changes(entries: Sequence[FileEntry], read: Read) -> LocalChanges:
+    """Read the set that a job's `files` have at `LOCAL_STATE`. Raises InvalidInput."""
     path = f"{LOCAL_STATE}/{CHANGES_FILE}"
-    if (listed := next((entry for entry in entries if entry.path == path), None)) is None:
-        return files, LocalChanges()
+    if (listed := next((entry for entry in entries if entry.path == CHANGES_FILE), None)) is None:
+        return LocalChanges()
     if listed.size_bytes > _CHANGES_BYTES:
         raise InvalidInput(f"{path} is too large")
     try:
-        return files, msgspec.json.decode(b"".join(map(read, listed.chunks)), type=LocalChanges)
+        changes = msgspec.json.decode(b"".join(map(read, listed.chunks)), type=LocalChanges)
     except msgspec.DecodeError as error:
         raise InvalidInput(f"{path} is invalid: {error}") from None
+    unchecked = (download.file.path for download in changes.unchecked)
+    for listed_path in (*changes.given_up, *changes.named, *changes.folders, *unchecked):
+        check_path(listed_path)
+    return changes
+
+
+def own_folders(changes: LocalChanges, sources: Sequence[FileSource]) -> dict[str, str]:
+    """Return the `folders` that get the listed set and nothing else. A resume may add sources."""
+
+    def is_alone(folder: str, version: str) -> bool:
+        inside = [source for source in sources if is_inside((folder,), source.target)]
+        return [(e.target, e.set, e.job) for e in inside] == [(folder, contents_in(version), "")]
+
+    return {folder: it for folder, it in changes.folders.items() if is_alone(folder, it)}
 
 
 def replaces(there: There, received: str | None, version: str, *, is_download: bool) -> bool:
     """Return whether a sent version takes the place of what the workspace has at its path."""
     if there == "written":  # a new time alone is no reason to discard a job's work
-        is_edit = received is None or _contents(received) != _contents(version)
+        is_edit = received is None or contents_in(received) != contents_in(version)
         return is_edit and not is_download
     # The place of a dataset or a volume depends on the node.
     return received != version or version.startswith(MOUNT)
 
 
-def is_deleted(path: str, received: str, changes: LocalChanges) -> bool:
-    """Return whether a file that a run doesn't send goes, provided that no job has written it."""
-    return path in changes.gone or received.startswith(MOUNT)
+def sent_contents(entry: FileEntry, tag: str) -> str:
+    """Return a sent file's version without its time. `tag` is from `edited_downloads`."""
+    return digest_of(msgspec.msgpack.encode(replace(entry, modified_ns=msgspec.UNSET))) + tag
 
 
-def _contents(version: str) -> str:
+def contents_in(version: str) -> str:
+    """Return a version without its time."""
     return version.rpartition("@")[0] or version

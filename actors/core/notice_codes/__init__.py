@@ -37,5 +37,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "mixed_downloads",
         "own_file_replaced",
         "workspace_keeps_download",
+        "workspace_keeps_files",
+        "workspace_lacks_files",
     }
 )

@@ -65,8 +65,8 @@ CODES: Final[dict[str, str]] = {
         "it."
     ),
     "unreplaced_files": (
-        "You sent files to a resumed job that had written the same paths, and the job's versions "
-        "stayed."
+        "A resume without a client's list of changes, as from 0.9.0, brought files that the job "
+        "had written too. The job's versions stayed."
     ),
     "unsaved_interruptions": (
         "The job keeps being interrupted before it saves, so it makes no progress."

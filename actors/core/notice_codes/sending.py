@@ -36,8 +36,8 @@ CODES: Final[dict[str, str]] = {
         "The job may lack packages that a local project or one of its extras requires."
     ),
     "edited_files": (
-        "A start, a retry or a resume runs the stored copy of files that you have changed since "
-        "this machine sent them."
+        "A start or a retry runs the stored copy of files that you have changed since this machine "
+        "sent them. A resume asks you instead, unless it ignores this code."
     ),
     "extras_not_chosen": (
         "The project has extras that exclude each other, and the job has chosen none."

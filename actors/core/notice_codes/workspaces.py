@@ -21,16 +21,8 @@ CODES: Final[dict[str, str]] = {
         "They stay deleted until you change them."
     ),
     "workspace_files_replaced": (
-        "A file that you have changed replaced a job's version, which is now in the workspace's "
-        "`.jobd-replaced/`."
-    ),
-    "workspace_keeps_files": (
-        "Your folder has returned to its workspace, and lacks files that it had sent. The "
-        "workspace keeps them."
-    ),
-    "workspace_lacks_files": (
-        "The run doesn't get some of your files: a download that differs from the workspace's "
-        "version, or your changes under an ignored path."
+        "Your edit or your answer has replaced a file of a workspace or a resumed job. That file "
+        "is now in `.jobd-replaced/` on the node."
     ),
     "workspace_left_behind": (
         "The folder has lost its `.jobd-workspace/`, so the run starts a new workspace. The old "

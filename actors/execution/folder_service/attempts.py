@@ -141,6 +141,9 @@ class JobFolderStore(Protocol):
     def notices(self, folder: str, job_id: str) -> tuple[Notice, ...]:
         """Return the notices about the update in which a job's files have arrived."""
 
+    def received_folders(self, folder: str, wanted: Mapping[str, str]) -> set[str]:
+        """Return those of a run's `folders` that are there, and that its predecessor had too."""
+
     def send(
         self, folder: str, sending: Sending, read: Read, add: Callable[[Path], None], check: Check
     ) -> None:

@@ -12,7 +12,7 @@ and none walks the workspace, so the files of earlier runs don't delay a start.
 3. A first attempt creates the folder, and then commits its node.
 4. The node stores the artifacts of the run before, if that run lacks them.
 5. The node updates the files, but only while the attempt is open
-   (`backends/directories/workspace_files.py`).
+   (`backends/directories/folder_update.py`).
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ from msgspec.structs import replace
 from actors.core.disk.disk_users import DiskItem
 from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, how_to_free
 from actors.core.files.kept import workspace_folder
-from actors.core.files.unreceived import OutOfTime
 from actors.core.files.work_port import Check
+from actors.core.files.workspace_conflicts import OutOfTime
 from actors.core.files.workspace_update import LastVisit, Visit
 from actors.core.job.files.workspace import (
     check_not_lost,

@@ -25,7 +25,13 @@ from actors.core.files.objects import OpenObjects
 from actors.core.files.sending import Sending, is_sent_once, sources_of
 from actors.core.files.volumes import VolumeStore
 from actors.core.files.work_port import FILES, FOR_WORKER, SECRETS, Download
-from actors.core.files.workspace_update import Visit, take_changes
+from actors.core.files.workspace_update import (
+    LOCAL_STATE,
+    LocalChanges,
+    Visit,
+    own_folders,
+    read_changes,
+)
 from actors.core.job.attempt.launch import with_build_files, with_own_volume
 from actors.core.job.kept_files.artifacts import (
     runs_apart,
@@ -153,8 +159,13 @@ class WorkingDirectories:
         sources = sources_of(job_id, spec, volumes, visit)
         if await files.threads.run(store.has_received, folder, sources):
             return
-        once = replace(spec, files=tuple(filter(is_sent_once, spec.files)))
-        parts = await self._fetch(attempt, once, in_use, files)
+        changes = await self._changes(attempt, spec, in_use, files)
+        spared: set[str] = set()
+        if changes is not None and changes.folders:
+            spared = await files.threads.run(store.received_folders, folder, changes.folders)
+        once = filter(is_sent_once, spec.files)
+        needed = tuple(source for source in once if source.target not in (LOCAL_STATE, *spared))
+        parts = await self._fetch(attempt, replace(spec, files=needed), in_use, files)
         may_link = bool(parts) and spec.placement.pool is not None
 
         def send(worker: Worker) -> None:
@@ -162,9 +173,8 @@ class WorkingDirectories:
             entries = inside_work(leaving_room(laid_out, spec, CONTAINER_WORK))
             read, this_visit = partial(_read_chunk, parts, files, worker), visit
             if visit is not None:
-                entries, changes = take_changes(entries, read)
                 copies = inside_work(lay_out((e for e in parts if e[0].job), CONTAINER_WORK))
-                this_visit = visit._replace(changes=changes, copies={e.path for e in copies})
+                this_visit = visit._replace(copies={e.path for e in copies})
             worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
             add = partial(self._complete_directory, spec, inside_work(laid_out), worker)
             sending = Sending(
@@ -174,6 +184,8 @@ class WorkingDirectories:
                 is_mounted=is_apart and not spec.placement.pool,
                 volumes=volumes,
                 visit=this_visit,
+                changes=changes,
+                spared=spared,
                 may_link=may_link,
             )
             store.send(folder, sending, read, add, worker.check)
@@ -185,6 +197,20 @@ class WorkingDirectories:
             self._turns.setdefault(sets, asyncio.Lock()) if may_link else nullcontext(),
         ):
             await files.threads.run_long("disk", send)
+
+    async def _changes(
+        self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles
+    ) -> LocalChanges | None:
+        """Return the list of changes that a client has sent among a job's files, if any."""
+        listed = tuple(source for source in spec.files if source.target == LOCAL_STATE)
+        if not (parts := await self._fetch(attempt, replace(spec, files=listed), in_use, files)):
+            return None
+
+        def read(worker: Worker) -> LocalChanges:
+            return read_changes(parts[-1][1], partial(_read_chunk, parts, files, worker))
+
+        changes = await files.threads.run_long("disk", read)
+        return replace(changes, folders=own_folders(changes, spec.files) if spec.workspace else {})
 
     async def _send_to_workspace(
         self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles

@@ -28,6 +28,7 @@ from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
 
 if TYPE_CHECKING:
+    from jobd.files.answers import Side
     from jobd.files.downloads.merge import Before
     from jobd.files.sources import Prepared
 
@@ -65,6 +66,7 @@ class Session:
         self.resumed = ""  # the id of the job that the spec resumes
         self.before: Before | None = None  # the local files that `--get` may replace
         self.line: Callable[..., str] | None = None  # returns the typed line with further flags
+        self.use: dict[str, Side] = {}  # the answers of --use, by the paths as typed
         self.origins: dict[Path, dict[str, str]] = {}  # the headers for each folder that was sent
         self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name
 

@@ -22,6 +22,7 @@ from jobd.cli.base.failure import Failure
 from jobd.cli.base.output import note
 from jobd.cli.base.progress import FIRST_S
 from jobd.cli.base.status_line import StatusLine
+from jobd.files.answers import Unanswered
 from jobd.files.transfer import Phase
 from jobd.notices import report
 
@@ -45,7 +46,7 @@ def transferring(subject: str) -> Iterator[TransferMeter]:
     except JobdError as error:
         if isinstance(error, ActorUnavailable) and meter.has_begun:
             error.remedy += " The next transfer of these files resumes where this one stopped."
-        if not failure.is_local(error):
+        if not failure.is_local(error) or isinstance(error, Unanswered):
             raise
         code = next(code for kinds, code in _EXIT_CODES if isinstance(error, kinds))
         raise Failure(error.message, remedy=error.remedy, exit_code=code) from None

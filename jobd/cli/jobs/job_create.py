@@ -43,7 +43,7 @@ from jobd.cli.jobs.run_spec import (
     without_manual_trigger,
 )
 from jobd.cli.jobs.seen import mark_seen
-from jobd.cli.jobs.starting import check_files, print_started, resuming, see_job_end
+from jobd.cli.jobs.starting import print_started, resuming, see_job_end
 from jobd.cli.jobs.submission import Spec, submit_spec
 from jobd.cli.specs.documents import (
     Document,
@@ -100,6 +100,8 @@ def create(
     """
     session, request = ctx.ensure_object(Session), take_request(ctx, options)
     options["node"] = without_short_id(session, options["node"])
+    command = ctx.meta[ARGV] or words
+    session.line = TypedLine(["job", "create"], ctx.meta[TYPED], command, [], {}).with_flags
     spec: Spec
     with postponing_notices(ctx):
         if inherits(session, request, words or ctx.meta[ARGV]):
@@ -109,7 +111,6 @@ def create(
             spec = spec_of(name, words, ctx.meta[ARGV], request, options)
         else:
             spec = spec_in(request.file, name, request, options)
-    command = ctx.meta[ARGV] or words
     typed = TypedLine(["job", "create"], ctx.meta[TYPED], command, _sending_flags(options), spec)
     apply_ignore(ctx, spec)
     _start(session, request, typed, options, is_run=False)
@@ -144,6 +145,7 @@ def run(ctx: click.Context, /, words: Sequence[str], name: str | None, **options
         options["image"], *words = words
     if words and argv is not None:  # the command had begun, so these dashes are its own
         words, argv = (*words, "--", *argv), None
+    session.line = TypedLine(["run"], ctx.meta[TYPED], argv or words, [], {}).with_flags
     spec: Spec
     with postponing_notices(ctx):
         if inherits(session, request, words or argv):
@@ -162,6 +164,8 @@ def _start(
 ) -> None:
     """Submit a spec. If jobctl stays with the job, exit as the job does."""
     spec = typed.spec
+    if session.use and not (request.resume or _values(spec).get("workspace")):
+        raise Failure("--use works only with --workspace or --resume", exit_code=USAGE)
     _check_pool(session.client, request, typed)
     if volumes := [*options["volumes"], *options["docker_keys"].get("volumes", ())]:
         placement = {"node": options["node"], "pool": options["pool"]}
@@ -171,7 +175,6 @@ def _start(
         return
     _warn_of_overruled_flags(request, spec, options)
     session.resumed = request.resume or ""
-    session.line = typed.with_flags if request.file is None else None
     before = session.before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
         if is_run or request.stays:
@@ -198,8 +201,6 @@ def _start(
         )
         note_warnings(None, _warnings_of(made, request, typed))
         say_place(made, with_flags=request.file is None)
-        if request.resume and request.file is None:
-            check_files(session.client, "job", made["id"], "resume")
         if made.get("defined") or not request.stays:
             _report_made(session.client, request, made, typed)
             return

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from actors.errors import JobdError
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.given_input import input_key
 from jobd.cli.base.output import note, note_warnings
+from jobd.cli.base.questions import answers_of
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import Session
 from jobd.cli.base.stdio import outlive_output
@@ -16,8 +19,9 @@ from jobd.cli.jobs.starting import after_job_start, check_files, repeating, resu
 from jobd.cli.jobs.submission import submit_spec
 from jobd.cli.specs.documents import Document, as_single_job, with_input
 from jobd.cli.specs.job_spec import read_spec
-from jobd.cli.specs.working_directory import settle_document
+from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
+from jobd.files.answers import Side
 
 
 def retry(
@@ -29,6 +33,7 @@ def retry(
     older_copy: bool,
     latest: bool,
     inputs: tuple[str, ...],
+    use: tuple[tuple[str, Side], ...],
     wait: bool,
     follow: bool,
     form: str,
@@ -41,25 +46,23 @@ def retry(
 
     ARGS, after `--`, replace the job's arguments, or a container's `command`.
 
-    The new job runs the files that were sent with the old job. To resume with your edits, or with
-    other flags, use `jobctl run --resume JOB --send .`.
+    The new job runs the files that were sent with the old job. If you have edited those, --resume
+    asks which version to run. To resume with other flags, use `jobctl run --resume JOB`.
 
     With --latest, the current spec of a saved job, schedule, trigger or hook gets the old job's
     date, and the input, variables, arguments, tasks and files that were given for that run.
     """
-    if file is not None and not resume:
-        remedy = "To run another spec from scratch, use `jobctl job create -f`."
-        raise Failure("-f works only with --resume", remedy=remedy, exit_code=USAGE)
-    if older_copy and (file is not None or inputs or not resume):
-        cause = "--older-copy works only with --resume, and without -f or --input"
-        raise Failure(cause, exit_code=USAGE)
-    if latest and file is not None:
-        raise Failure("--latest can't be combined with -f", exit_code=USAGE)
-    if args and file is not None:
-        raise Failure("-f takes no arguments", remedy="Put them into the file.", exit_code=USAGE)
+    _check_flags(file, inputs, args, resume=resume, older_copy=older_copy, latest=latest)
+    if use and not resume:
+        raise Failure("--use works only with --resume", exit_code=USAGE)
     if wait or follow:
         outlive_output()
-    if latest or args or (file is None and not inputs):
+    session.resumed, session.use = job_id if resume else "", dict(use)
+    asks = resume and file is None and not (older_copy or latest or args)
+    if asks and (edited := _with_edits(session, job_id, inputs)):
+        made = submit_spec(session, edited, None, job_id, job_id)
+        note_warnings(None, made.get("warnings", ()))
+    elif latest or args or (file is None and not inputs):
         flags = {"resume": resume, "older_copy": older_copy, "latest": latest}
         given: dict[str, Any] = {key: True for key, is_on in flags.items() if is_on}
         made = _repeat(session, job_id, given, inputs, args)
@@ -71,14 +74,43 @@ def retry(
             session, spec, None, job_id if resume else None, None if file else job_id
         )
         note_warnings(None, made.get("warnings", ()))
-    if file is None:
-        check_files(session.client, "job", made["id"], "resume" if resume else "retry")
+    if file is None and not asks:
+        check_files(session.client, "job", made["id"], "retry")
     with suppress(JobdError):  # the job has been accepted, so its id must be printed
         if is_interactive(session.client, made["id"]):
             new_id = hinted_id(session.client, made["id"])
             note(f"jobctl: the job is interactive; connect with `jobctl job exec {new_id}`")
     purpose = resuming(job_id) if resume else repeating(job_id)
     after_job_start(session.client, made, wait=wait, follow=follow, form=form, purpose=purpose)
+
+
+def _check_flags(
+    file: str | None,
+    inputs: tuple[str, ...],
+    args: tuple[str, ...],
+    *,
+    resume: bool,
+    older_copy: bool,
+    latest: bool,
+) -> None:
+    if file is not None and not resume:
+        remedy = "To run another spec from scratch, use `jobctl job create -f`."
+        raise Failure("-f works only with --resume", remedy=remedy, exit_code=USAGE)
+    if older_copy and (file is not None or inputs or not resume):
+        cause = "--older-copy works only with --resume, and without -f or --input"
+        raise Failure(cause, exit_code=USAGE)
+    if latest and file is not None:
+        raise Failure("--latest can't be combined with -f", exit_code=USAGE)
+    if args and file is not None:
+        raise Failure("-f takes no arguments", remedy="Put them into the file.", exit_code=USAGE)
+
+
+def _with_edits(session: Session, job_id: str, inputs: tuple[str, ...]) -> dict[str, Any] | None:
+    """Return the spec of a resume that gets your files again, or None if it keeps the old ones."""
+    from jobd.client.resumed_edits import spec_to_resume
+
+    spec = session.client.run(spec_to_resume(job_id, None, answers_of(session)))
+    return spec and settle(session, spec | input_key(inputs, spec), Path.cwd(), "flags")
 
 
 def _repeat(

@@ -16,6 +16,7 @@ from jobd.cli.base.options import follow_option, wait_option
 from jobd.cli.base.output import (
     output_option,
 )
+from jobd.cli.base.questions import use_option
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_forward import FORWARD, Forward
 from jobd.cli.specs.job_options import spec_options
@@ -36,7 +37,7 @@ EVERYDAY: Final = {
 SECTIONS: Final = {
     "What to run": "--name --file --image --build --type --module --set",
     "Input and variables": "--input --env --env-file --secret",
-    "Projects": "--workspace --project --extra --group",
+    "Projects": "--workspace --use --project --extra --group",
     "Files": "--send --get --dataset --from-job --cwd --volume",
     "Resources and placement": (
         "--cpu --memory --gpu --gpu-memory --node --pool --priority --preempt --concurrency"
@@ -84,6 +85,7 @@ _OPTIONS: Final = (
         help="Submit a job for each value, which replaces {NAME} in the command, environment and "
         "input. Repeat it to try all combinations. Implies --detach.",
     ),
+    use_option,
     spec_options,
     output_option,
 )
@@ -125,6 +127,7 @@ def run_options(command: Callable[..., None]) -> Callable[..., None]:
 def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
     """Remove the request's flags from `options`, and return them. Raises Failure for a conflict."""
     request = Request(*map(options.pop, Request._fields))
+    ctx.ensure_object(Session).use = dict(options.pop("use"))
     options["checkpoint"] |= request.resume is not None
     if request.detach and request.stays:
         raise Failure(

@@ -16,6 +16,7 @@ from click.core import ParameterSource
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.questions import answers_of
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_forward import Forward, check_forwards
 from jobd.cli.jobs.run_flags import Request
@@ -103,13 +104,23 @@ def resumed(
 ) -> dict[str, Any]:
     """Return the old job's spec as the arguments change it, and add its artifacts to --get."""
     from jobd.cli.specs.resumed_spec import resumed_spec
+    from jobd.client.resumed_edits import YourFiles, files_for_resume
     from jobd.files.local_paths import artifact_paths
 
     assert request.resume is not None, "only a resume inherits"
     if ctx.get_parameter_source("type_") is ParameterSource.DEFAULT:
         options["type_"] = None
-    ctx.ensure_object(Session).inherits_code = not (words or argv or options["module"])
-    spec = resumed_spec(ctx.ensure_object(Session).client, request.resume, words, argv, options)
+    session = ctx.ensure_object(Session)
+    session.inherits_code = not (words or argv or options["module"])
+    spec = resumed_spec(session.client, request.resume, words, argv, options)
+    yours = files_for_resume(session.client.call, request.resume, spec, answers_of(session))
+    if yours != YourFiles():
+        options["project"], options["build"] = (
+            options["project"] or yours.project,
+            options["build"] or yours.build,
+        )
+        options["send"] = (*options["send"], *yours.paths, *yours.scripts)
+        spec = resumed_spec(session.client, request.resume, words, argv, options)
     spec = _completed(spec | ({"name": name} if name else {}), request, options)
     options["get"] = artifact_paths(spec)
     return spec

@@ -14,6 +14,7 @@ from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import capitalized, dim
 from jobd.cli.base.output import is_attended
+from jobd.cli.base.questions import answers_of
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
@@ -35,7 +36,7 @@ _COLUMNS: Final = 100
 class _Upload(NamedTuple):
     prepared: Prepared
     sent_bytes: int
-    files: int  # and their size, without those that a workspace discards
+    files: int
     size_bytes: int
 
 
@@ -55,8 +56,7 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
                 partial(_send, session, uploads),
                 session.is_dry_run,
                 _confirm if is_attended() else None,
-                session.line,
-                partial(_discard, uploads),
+                answers_of(session),
                 session.before.versions if session.before else {},
             )
             sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
@@ -91,20 +91,6 @@ def _send(session: Session, uploads: list[_Upload], source: Source) -> str:
         for notice in prepared.notices:
             report_once(notice)
     return prepared.packed.summary.digest
-
-
-def _discard(uploads: list[_Upload], paths: Sequence[Path]) -> None:
-    """Stop counting some local files as sent."""
-    discarded = set(map(str, paths))
-    for index, sent in enumerate(uploads if discarded else ()):
-        source = sent.prepared.source
-        top = source.path.parent if source.name else source.path
-        sizes = [
-            e.size_bytes for e in sent.prepared.packed.entries if str(top / e.path) in discarded
-        ]
-        uploads[index] = sent._replace(
-            files=sent.files - len(sizes), size_bytes=sent.size_bytes - sum(sizes)
-        )
 
 
 def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> None:

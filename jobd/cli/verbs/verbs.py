@@ -25,6 +25,7 @@ from jobd.cli.base.options import (
     wait_option,
 )
 from jobd.cli.base.output import UNIT_MS, output_option, print_one
+from jobd.cli.base.questions import use_option
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.since import SINCE
 from jobd.cli.base.stdio import outlive_output
@@ -141,6 +142,7 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
                 "checkpoint.copy_every.",
             ),
         ),
+        (("job",), use_option),
         (
             ("run",),
             click.option(

@@ -78,27 +78,39 @@ class IgnoreRules:
     """The rules of one folder tree. Its methods raise InvalidInput if the rules can't be read.
 
     Internally, paths begin at the top of the repository that contains the folder, if there is one.
+    Without one, the rules above the folder count only up to `top`.
     """
 
-    def __init__(self, folder: Path, above: Above = "all") -> None:
+    def __init__(self, folder: Path, above: Above = "all", top: Path | None = None) -> None:
         self.notices: list[Notice] = []
-        self._top = next(filter(is_repository, (folder, *folder.parents)), folder)
+        self._top = next(filter(is_repository, (folder, *folder.parents)), top or folder)
         self._names = folder.relative_to(self._top).parts
         self._rules: dict[str, _Rules] = {}
         self._left_out = {"": ""}  # the outermost part of each folder's path
+        self._withheld = {"": ""}  # the reason for each folder
         if self._names:
             self._lift_exclusions(above)
 
-    def reason_to_leave_out(self, path: str, is_folder: bool) -> str:
+    def reason_to_leave_out(self, path: str, is_folder: bool, *, asks_git: bool = True) -> str:
         """Return why a path in the folder is left out, or an empty text if it is sent."""
         path = "/".join((*self._names, path))
         rules = self._rules_in(path.rpartition("/")[0])
         chosen = excludes(rules.of_jobd, _spelled(path), is_folder)
-        if chosen or (chosen is None and self._git_ignores(rules, path, is_folder)):
+        if chosen or (chosen is None and asks_git and self._git_ignores(rules, path, is_folder)):
             return IGNORED
         if reason := self._default_reason(rules, path, is_folder):
             return "" if _is_asked_for(rules, path, is_folder) else reason
         return ENVIRONMENT if chosen is None and is_folder and self._is_environment(path) else ""
+
+    def reason_to_withhold(self, path: str, is_folder: bool) -> str:
+        """Return why a path that you have sent or downloaded stays behind. It needn't exist.
+
+        Git's rules are no such reason.
+        """
+        parent = path.rpartition("/")[0]
+        if parent not in self._withheld:
+            self._withheld[parent] = self.reason_to_withhold(parent, True)
+        return self._withheld[parent] or self.reason_to_leave_out(path, is_folder, asks_git=False)
 
     def is_ordinary(self, path: str) -> bool:
         """Return whether a path would be sent if no ignore file named it."""
@@ -213,6 +225,12 @@ def holds_credentials(top: Path, path: str, is_folder: bool) -> bool:
     if _CREDENTIALS.fullmatch(path.rpartition("/")[2]):
         return True
     return is_folder and os.path.lexists(top / path / "admin.token")  # a node's data directory
+
+
+def is_in_credentials(path: Path) -> bool:
+    """Return whether the names in a path outside any project suggest credentials."""
+    is_likely = _LIKELY_CREDENTIALS.fullmatch(path.name) or _LOGIN_FILES.fullmatch(path.name)
+    return bool(is_likely) or any(map(_CREDENTIALS.fullmatch, path.parts))
 
 
 def is_never_needed(path: str) -> bool:

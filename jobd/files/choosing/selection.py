@@ -6,12 +6,13 @@ import itertools
 import os
 import re
 from collections import Counter
-from collections.abc import Container
+from collections.abc import Collection
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.files.listing import check_size
+from actors.core.files.nesting import is_inside
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
@@ -41,20 +42,13 @@ class Selection(NamedTuple):
     left_out: dict[str, list[str]]
     notices: list[Notice]
 
-    def besides(self, sent: Container[str]) -> Selection:
+    def besides(self, sent: Collection[str]) -> Selection:
         """Stop reporting paths as left out that are `sent` separately."""
         left_out = {}
         for reason, paths in self.left_out.items():
-            if missing := [path for path in paths if not innermost(path, sent)]:
+            if missing := [path for path in paths if not is_inside(sent, path)]:
                 left_out[reason] = missing
         return self._replace(left_out=left_out)
-
-
-def innermost(path: str, tops: Container[str]) -> str:
-    """Return a path, or else its nearest folder, that is among `tops`, or ""."""
-    while path and path not in tops:
-        path = path.rpartition("/")[0]
-    return path
 
 
 def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:

@@ -63,6 +63,7 @@ class Download:
         before: Before | None = None,
         overwrite: bool = False,
         renew: bool = False,
+        is_checkpoint: bool = False,
         workspace: WorkspaceDownload | None = None,
         success: Success | None = None,
     ) -> None:
@@ -72,6 +73,7 @@ class Download:
         if os.name == "nt":
             check_windows_names(entries)
         self._read_chunks = read_chunks
+        self._at_own_paths = {} if is_checkpoint else {entry.path: entry for entry in entries}
         sent, received = sent or Sent({}, folder), received or Received(folder)
         # The job may have been sent an empty folder for its artifacts, which is no result.
         results = (
@@ -90,7 +92,6 @@ class Download:
             for entry in entries
             if workspace and workspace.is_known(entry, overwrite=overwrite)
         }
-        self._brought_before = [entry for entry in entries if entry.path in self._known]
         entries = [entry for entry in entries if entry.path not in self._known]
         merge = Merge(entries, self._present, sent, received, inside, before, overwrite, renew)
         self._replaced_jobs = jobs_replaced_at(received, self._present.different)
@@ -104,11 +105,13 @@ class Download:
 
     def downloads(self) -> list[FileEntry]:
         """Return the job's files that are now in the folder as downloads, old or new."""
-        entries = (*self._entries, *self._brought_before)
-        return [entry for entry in entries if self._received.job_of(entry.path) is not None]
+        paths = self._at_own_paths.keys() & {*self.paths, *self._known}
+        return [self._at_own_paths[p] for p in paths if self._received.job_of(p) is not None]
 
     def _note_written(self, path: str) -> None:
         self._received.add(path, *self._job, replaced_jobs=self._replaced_jobs.get(path, ()))
+        if path in self._at_own_paths:
+            self._received.describe(self._at_own_paths[path])
 
     def _claim_identical_files(self) -> None:
         """Count an earlier download as part of this job's run if the job has the same file."""
@@ -128,8 +131,9 @@ class Download:
         in_reach = sorted(filter(self._is_in_reach, filterfalse(self._sent.had_in_volume, rest)))
         going = list(without_deleted(in_reach, received, job, success))
         move_aside(received, going, place)
-        if going and self._workspace is not None:
-            self._workspace.forget_missing(going)
+        for path in going:  # if you had deleted it already, the workspace has followed suit
+            if received.version_of(path) is None:
+                received.forget(path)
         for path in (*self.paths, *self._known):
             received.settle(path)
 
@@ -156,7 +160,8 @@ class Download:
             )
         self._claim_identical_files()
         if self._workspace is not None:
-            self._workspace.finish(entries, self._listed, self._patterns, self._received)
+            identical = self._at_own_paths.keys() & present.complete
+            self._workspace.note_identical(self._at_own_paths[path] for path in sorted(identical))
         if self._success is not None:
             self._move_replaced_runs(self._success, place)
         if skipped:

@@ -131,6 +131,14 @@ def remember(packed: Packed, folder: Path) -> None:
     save(_file_of(packed.summary.digest, folder), msgspec.msgpack.encode(packed.listing))
 
 
+def remember_again(digest: str, folder: Path) -> bool:
+    """Keep the listing of a set that is sent again unread. Return False if it is lost."""
+    with suppress(OSError):
+        os.utime(_file_of(digest, folder))
+        return True
+    return False
+
+
 def stored_listing(digest: str, ask: AskCluster | None) -> list[FileEntry] | None:
     """Return a set's entries, or None if they are unknown. Raises ActorUnavailable."""
     if (listing := _cached_listing(digest)) is not None or ask is None:

@@ -1,185 +1,188 @@
-"""Name your files that a run won't get in its workspace, and count those that it deletes.
+"""Decide which of your downloads a run sends, and ask you where only you can know.
 
 A review changes the folder's state only in memory. `workspace_sending.py` stores that state.
 
-A change under an ignored or outside path is named until you send that path again, or delete it. A
-chosen download is named until you or a run change its file, but only once if the workspace has no
-such file. A download that the workspace has lost is named if you send its folder, and an edit of an
-ignored download is named once.
+Rules:
+- A download from the workspace stays behind until you change it. Any other download is yours.
+- You are asked about a deleted download or ignored file that the workspace may still have, about
+  the download of an older version, and about an edit that would replace a version that you have
+  never downloaded. If the node can't tell yet, it checks the last two at the run's turn.
+- The answer `mine` holds until a run has acted on it. `theirs` holds until you change the file.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from functools import cached_property
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final, NamedTuple
 
-from msgspec.structs import replace
+from actors.core.files.nesting import is_inside
+from actors.core.files.workspace_update import Download, LocalChanges
+from actors.model.workspace_files import AskedFile, HeldFile
+from jobd.files.answers import Answers, Question, Side
+from jobd.files.downloads.received import with_jobs
+from jobd.files.sizes import some_of
+from jobd.files.workspaces.deletions import Deletions
+from jobd.files.workspaces.download_states import Downloads
+from jobd.files.workspaces.project_paths import ProjectPaths
+from jobd.files.workspaces.workspace_downloads import Ask
+from jobd.notices import mention
 
-from actors.core.files.listing import FileEntry
-from actors.core.files.unreceived import Entry, Unreceived, by_job, fate_of_choice
-from actors.core.files.workspace_update import Download
-from actors.model.workspace_files import AskedFile, HeldFile, There
-from jobd.files.choosing.selection import innermost
-from jobd.files.downloads.received import Received
-from jobd.files.workspaces.chosen_downloads import Ask, add_choice, update_choice
-from jobd.files.workspaces.ignored_paths import Changes, IgnoredPaths
-from jobd.files.workspaces.local_workspace import LocalWorkspace, contents_of
-from jobd.files.workspaces.outside_paths import outside_changes
-
-_SENT_BY_NAME: Final = 5  # beyond that, a line names the folders of edited downloads
-
-
-class Run(NamedTuple):
-    """What a run brings to its workspace, by paths in the local folder."""
-
-    files: Mapping[str, FileEntry]
-    named: Collection[str]  # as with `--send`
-    gone: Collection[str]
-    downloads: Mapping[str, str]  # the jobs of the unchanged downloads among `files`
-    states: Mapping[str, str]  # of all downloads from the workspace
-    is_replaced: Callable[[str], bool]  # by a job's artifacts, a dataset or another folder
-    entry_for: Callable[[str], Entry]  # returns the entry of `files` that would send a path
+_DELETED: Final = Question(
+    "you have deleted or renamed {}, which the workspace still has",
+    "let the workspace set its copy aside too",
+    "keep using the workspace's copy",
+)
+_OLDER: Final = Question(
+    "you have downloaded another version of {} than the workspace has",
+    "use your download",
+    "use the workspace's version",
+)
+_BOTH_CHANGED: Final = Question(
+    "both you and a later run have changed {}", "use your version", "use the workspace's version"
+)
 
 
 class Cluster(NamedTuple):
-    """`supplies` says whether a job's artifacts have a path. `is_idle` means that no run is due."""
+    """`is_idle` means that no run is due. `has_set` keeps a set if the cluster has all of it.
+
+    `check_upgraded` raises Conflict if some node can't act on an answer.
+    """
 
     ask: Ask
-    supplies: Callable[[str, str], bool]
     is_idle: bool
+    has_set: Callable[[str], bool]
+    check_upgraded: Callable[[], None]
 
 
 class Review:
-    """Creating it asks the workspace's node, but only if some file may not arrive."""
+    """Creating it asks the node and then you, but only if a file is in doubt. Raises Conflict.
+
+    A path `is_replaced` if the run has another job's artifacts, a dataset or a volume there.
+    """
 
     def __init__(
-        self, local: LocalWorkspace, run: Run, ignored: IgnoredPaths, cluster: Cluster
+        self,
+        project: ProjectPaths,
+        downloads: Downloads,
+        is_replaced: Callable[[str], bool],
+        cluster: Cluster,
+        answers: Answers,
     ) -> None:
-        self._local, self._run, self._cluster = local, run, cluster
-        self._choose_foreign_downloads()
-        changes = list(ignored.changes(self._is_own_and_unsent))
-        changes += outside_changes(local.contents.outside, self._is_brought)
-        gone = [path for path in run.gone if path in local.contents.files]
-        removed = self._newly_deleted_downloads()
-        named = self._named_downloads()
-        choices = [path for path in local.choices if not run.is_replaced(path)]
-        roots = (each.root for each in changes)
-        self._held = self._ask(choices, [*roots, *gone, *removed, *named])
+        self._project, self._downloads, self._answers = project, downloads, answers
+        self._received, self._receipts = downloads.received, downloads.received.receipts
 
-        self.deleted = [path for path in gone if self._there(path) != "written"]
-        self.undeleted = [path for path in (*gone, *removed) if self._there(path) == "written"]
-        self.discarded = [path for path in run.downloads if self._there(path) == "written"]
-        self.lagging = [path for path in named if self._there(path) == "written"]
-        self.unchecked: list[Download] = []  # the node decides about these when the run starts
-        downloads = {path: self._lost(path) for path in named if self._there(path) == "missing"}
-        downloads |= {download.file.path: download for download in self._withheld(choices)}
-        self.unreceived = by_job(downloads.values())
-        self.unreceived += map(self._described, filter(self._is_in_workspace, changes))
-        self.unreceived += map(self._described, self._edited_downloads(ignored))
+        def counts(path: str) -> bool:
+            return not (is_replaced(path) or project.is_withheld(path))
 
-    @cached_property
-    def _received(self) -> Received:
-        return Received(self._local.folder)
+        deletions = Deletions(project, downloads.received, downloads.deleted, is_replaced)
+        edits = [path for path in downloads.yours if not downloads.side_of(path) and counts(path)]
+        choices = [p for p in downloads.unchanged if self._receipts[p].choice and counts(p)]
+        named = [path for path in downloads.unchanged if is_inside(project.named, path)]
+        questions = {path: AskedFile(path) for path in (*deletions.asked(), *named)}
+        questions |= {path: self._receipts[path].as_asked(path) for path in (*edits, *choices)}
+        self._held = cluster.ask(list(questions.values())) if questions else {}
 
-    def _is_brought(self, path: str) -> bool:
-        return path in self._run.files or self._run.is_replaced(path)
+        self._bases: list[AskedFile] = []
+        self._yielding: set[str] = set()
+        self._unchecked: list[Download] = []
+        self._lost = {path for path in (*named, *choices) if self._is_missing(path)}
+        older = [path for path in choices if self._is_older(path)]
+        both_changed = self._both_changed(edits, cluster.ask)
+        foreign = [path for path in both_changed if self._received.job_of(path) is not None]
+        doubts = [
+            _DELETED._replace(paths=deletions.in_doubt(self._held, is_idle=cluster.is_idle)),
+            _OLDER._replace(paths=[*older, *foreign]),
+            _BOTH_CHANGED._replace(paths=set(both_changed).difference(foreign)),
+        ]
+        sides = answers.settle(project.folder, doubts)
 
-    def _is_own_and_unsent(self, path: str) -> bool:
-        """Return whether a path is no download, and the run brings nothing to it."""
-        if self._is_brought(path) or self._run.states.get(path, "edited") != "edited":
+        deletions.settle(sides, answers, cluster.check_upgraded)
+        self._settle_choices(choices, sides)
+        self._settle_edits(edits, sides)
+        if adopted := {p: self._receipts[p].job_id for p in downloads.adopted if counts(p)}:
+            mention(f"the workspace gets your download of {with_jobs(adopted)}")
+
+    def _is_missing(self, path: str) -> bool:
+        return path in self._held and self._held[path].there == "missing"
+
+    def _is_older(self, path: str) -> bool:
+        """Return whether a choice differs from the workspace's file. Forget it if it's settled."""
+        choice, held = self._receipts[path].choice, self._held.get(path)
+        assert choice is not None, "only a choice is compared"
+        if held is None:
+            return choice.differs
+        lags = choice.stamp not in ("", held.stamp) and held.there != "sent"
+        if lags or held.differs is False or held.settled >= choice.id:
+            self._received.change(path, choice=None)
             return False
-        is_download = path in self._received and self._received.job_of(path) is not None
-        return not (is_download or path in self._local.choices)
+        return bool(held.differs) and held.there != "missing"
 
-    def _choose_foreign_downloads(self) -> None:
-        """A download can't note its choices while the folder lacks its mark."""
-        local, run = self._local, self._run
-        for path, job_id in run.downloads.items():
-            is_new = local.contents.files.get(path) != contents_of(run.files[path])
-            if is_new and run.states.get(path) != "unchanged" and path not in local.choices:
-                add_choice(local, run.files[path], job_id)
+    def _both_changed(self, edits: Iterable[str], ask: Ask) -> list[str]:
+        """Return the edits that would replace another version than your download or your edit."""
+        suspects = []
+        for path, held in ((path, self._held[path]) for path in edits if path in self._held):
+            if held.received == self._downloads.contents(path):
+                self._downloads.answer(path, "mine")
+            elif held.there == "written" and (held.differs or not self._has_base(path)):
+                suspects.append(self._downloads.yours[path])
+        files = [AskedFile(e.path, e.chunks, e.size_bytes, e.target) for e in suspects]
+        compared: Mapping[str, HeldFile] = ask(files) if files else {}
+        return [path for path, held in compared.items() if held.differs]
 
-    def _newly_deleted_downloads(self) -> list[str]:
-        """Return the downloads that you have deleted since the last run, and note that."""
-        receipts = self._local.receipts
-        deleted = (path for path, state in self._run.states.items() if state == "deleted")
-        new = [path for path in deleted if not receipts[path].was_deleted]
-        for path in new:
-            receipts[path] = replace(receipts[path], was_deleted=True)
-        return new
+    def _has_base(self, path: str) -> bool:
+        return self._receipts[path].chunks is not None
 
-    def _named_downloads(self) -> list[str]:
-        """Return the downloads that the run leaves out of the folders that you have named."""
-        run = self._run
-        if not run.named:
-            return []
-        unchanged = (path for path, state in run.states.items() if state == "unchanged")
-        named = (path for path in unchanged if innermost(path, run.named))
-        return [path for path in named if not self._is_brought(path)]
+    def _side_of(self, path: str, sides: Mapping[str, Side]) -> Side | None:
+        return sides.get(path) or self._answers.given_for(self._project.folder, path)
 
-    def _ask(self, choices: Sequence[str], others: Sequence[str]) -> Mapping[str, HeldFile]:
-        questions = {path: self._local.choices[path].file for path in choices}
-        for path in (*others, *self._run.downloads):
-            questions.setdefault(path, AskedFile(path))
-        return self._cluster.ask(list(questions.values())) if questions else {}
-
-    def _there(self, path: str) -> There | None:
-        return self._held[path].there if path in self._held else None
-
-    def _lost(self, path: str) -> Download:
-        return self._download(AskedFile(path), self._local.receipts[path].job_id)
-
-    def _download(self, file: AskedFile, job_id: str) -> Download:
-        return Download(file, job_id, bool(job_id) and self._cluster.supplies(job_id, file.path))
-
-    def _withheld(self, paths: Sequence[str]) -> Iterator[Download]:
-        """Yield the choices that the run doesn't get, and forget those that are settled."""
-        choices, run = self._local.choices, self._run
-        for path in paths:
-            file, job_id, held = choices[path].file, choices[path].job_id, self._held.get(path)
-            fate = fate_of_choice(
-                held, is_sent=path in run.files, is_edit=path not in run.downloads
-            )
-            if fate == "open":
-                self.unchecked.append(self._download(file, job_id))
-                continue
-            if fate == "withheld" and held is not None:
-                update_choice(self._local, path, held)
+    def _settle_choices(self, paths: Iterable[str], sides: Mapping[str, Side]) -> None:
+        """With an older run's file, you also get those of its files that the workspace lacks."""
+        left = {path: it for path in paths if (it := self._receipts[path].choice) is not None}
+        chosen_runs = {it.id for path, it in left.items() if sides.get(path) == "mine"}
+        mine, absent = [], []
+        for path, choice in left.items():
+            side = self._side_of(path, sides)
+            if side == "mine" or (not side and path in self._lost and choice.id in chosen_runs):
+                mine.append(path)
+            elif side or path in self._lost:
+                absent += [] if side or is_inside(self._project.named, path) else [path]
+                self._received.change(path, choice=None)
             else:
-                del choices[path]
-            if fate != "settled":
-                yield self._download(file, job_id)
+                asked = self._receipts[path].as_asked(path)
+                self._unchecked.append(Download(asked, choice.id, choice.stamp))
+        self._downloads.take(mine)
+        if absent:
+            mention(f"the workspace no longer has your download of {some_of(absent)}; add --send")
 
-    def _is_in_workspace(self, changes: Changes) -> bool:
-        """Forget a path that has been deleted in the workspace, so it is like any ignored path."""
-        if not (self._there(changes.root) == "missing" and self._cluster.is_idle):
-            return True
-        contents = self._local.contents
-        for by_path in (contents.files, contents.named, contents.outside):
-            for path in [path for path in by_path if innermost(path, (changes.root,))]:
-                del by_path[path]
-        return False
+    def _settle_edits(self, paths: Iterable[str], sides: Mapping[str, Side]) -> None:
+        for path in paths:
+            side = self._side_of(path, sides)
+            if self._downloads.side_of(path):  # the workspace has received it
+                continue
+            if path in sides or side == "mine":
+                self._downloads.answer(path, side or "mine")
+                continue
+            self._bases.append(self._receipts[path].as_asked(path))
+            if side == "theirs":
+                self._yielding.add(path)
 
-    def _edited_downloads(self, ignored: IgnoredPaths) -> Iterator[Changes]:
-        """Yield each edit of an ignored download once, because it may be a mere note of yours."""
-        local, new = self._local, []
-        edited = (path for path, state in self._run.states.items() if state == "edited")
-        for path in filter(self._is_own_and_unsent, edited):
-            receipt, version = local.receipts[path], local.version_of(path)
-            is_new = path not in local.contents.files and ignored.is_left_out(path)
-            if is_new and version is not None and version != receipt.reported:
-                local.receipts[path] = replace(receipt, reported=version)
-                new.append(path)
-        roots: dict[str, list[str]] = {}
-        for path in new:
-            folder = local.receipts[path].whole_folder if len(new) > _SENT_BY_NAME else ""
-            roots.setdefault(folder or path, []).append(path)
-        return (Changes(root, paths) for root, paths in roots.items())
+    def unsent(self) -> set[str]:
+        """Return the downloads that stay behind. You may name those that the workspace has lost."""
+        downloads, named = self._downloads, self._project.named
+        yielded = (path for path in downloads.yours if downloads.side_of(path) == "theirs")
+        asked_for = (path for path in self._lost if is_inside(named, path))
+        return downloads.unchanged.union(yielded, downloads.emptied).difference(asked_for)
 
-    def _described(self, changes: Changes) -> Unreceived:
-        entry = self._run.entry_for(changes.root)
-        if not changes.paths:
-            detail = "ignored, and last sent by an earlier version of JobD"
-            return Unreceived("any changes to", [changes.root], [entry], detail)
-        return Unreceived("your changes to", changes.paths, [entry], changes.cause)
+    def changes(self) -> LocalChanges:
+        """Return the changes that concern downloads."""
+        downloads, named = self._downloads, self._project.named
+        yours = {p: self._receipts[p].tag for p in downloads.yours}
+        edited = {path: tag for path, tag in yours.items() if downloads.side_of(path) != "theirs"}
+        others = downloads.unchanged | yours.keys() - edited.keys()
+        return LocalChanges(
+            downloads=frozenset(others & (self._lost | named.keys())),
+            edited_downloads=edited,
+            bases=tuple(self._bases),
+            yielding=frozenset(self._yielding),
+            unchecked=tuple(self._unchecked),
+        )

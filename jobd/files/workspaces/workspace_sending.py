@@ -6,41 +6,39 @@ every path that was ever sent and is now gone, and a cancelled run loses no dele
 
 from __future__ import annotations
 
-import os
-import tempfile
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import suppress
-from functools import partial
+import posixpath
+from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import msgspec
 from msgspec.structs import replace
 
-from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.patterns import Patterns
-from actors.core.files.unreceived import Entry, Unreceived
-from actors.core.files.workspace_update import CHANGES_FILE, LOCAL_STATE, LocalChanges
-from jobd.files.choosing.selection import innermost
-from jobd.files.downloads.earlier_downloads import earlier_downloads
-from jobd.files.downloads.sent_sets import Sent
+from actors.folders.packing import Found
+from actors.folders.resuming import Version
+from jobd.files.answers import Answers
+from jobd.files.change_lists import with_changes
+from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import stored_listing
 from jobd.files.local_paths import entries_with
 from jobd.files.outputs import EarlierJobs, incoming_artifacts
-from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located, with_sets
-from jobd.files.workspaces.ignored_paths import IgnoredPaths
-from jobd.files.workspaces.local_workspace import LocalWorkspace, contents_of
-from jobd.files.workspaces.outside_paths import as_sent
-from jobd.files.workspaces.workspace_review import Cluster, Review, Run
-from jobd.notices import mention
+from jobd.files.workspaces.download_folders import additions
+from jobd.files.workspaces.download_states import Downloads
+from jobd.files.workspaces.ignored_sets import LABEL, IgnoredSets
+from jobd.files.workspaces.local_workspace import LocalWorkspace
+from jobd.files.workspaces.project_paths import ProjectPaths
+from jobd.files.workspaces.workspace_review import Cluster, Review
 
 
-class Delivery(NamedTuple):
-    """A job with file sets, and what its user should hear about them."""
+class Run(NamedTuple):
+    """The circumstances of a run. `seen` has the versions of files that were just looked at."""
 
-    job: dict[str, Any]
-    unreceived: Sequence[Unreceived] = ()
-    discarded: Sequence[Path] = ()  # they are in its sets, but the workspace keeps its own versions
+    cluster: Cluster
+    answers: Answers = Answers()
+    seen: Mapping[str, Version] = {}
+    is_dry: bool = False  # the folder's state stays as it is
 
 
 def with_workspace_sets(
@@ -49,42 +47,103 @@ def with_workspace_sets(
     send: Callable[[Source], str],
     earlier: EarlierJobs,
     local: LocalWorkspace,
-    cluster: Cluster | None,
-) -> Delivery:
+    run: Run,
+) -> dict[str, Any]:
     """Like `with_sets`, for a job whose `project` is the local folder of its workspace.
 
-    A dry run has no `cluster`, and leaves the folder's state as it is.
+    Raises Conflict if a question has no answer, before anything is sent.
     """
-    before = _state(local)
-    states = local.review_all()
-    unsent = [path for path, state in states.items() if state != "edited"]
-    if local.sent:  # a new workspace starts with the downloads, like a fresh folder
-        earlier = earlier._replace(workspace=local.folder)
-    sent: dict[str, Any] = with_sets(
-        job, start, lambda source: send(_without(source, local.folder, unsent)), earlier
+    places = ((place, path) for path, place in located(job, start.absolute()))
+    named = {place: path for place, path in places if place and not place.startswith("/")}
+    project, received = ProjectPaths(local, named), Received(local.folder)
+    receipts = dict(received.receipts)
+    mounts, artifacts = _mounts(job), Patterns(incoming_artifacts(job, earlier))
+    downloads = Downloads(received, job["workspace"]["id"], run.seen)
+
+    def is_replaced(path: str) -> bool:
+        return is_inside(mounts, path) or artifacts.covers(path)
+
+    review = Review(project, downloads, is_replaced, run.cluster, run.answers)
+    project.end_withheld()
+    unsent = review.unsent()
+    ignored = IgnoredSets(project, unsent, mounts, send, run.cluster.has_set)
+    sent = _Sent(project, unsent, ignored, send)
+    job = _without_inherited(job, project.belongings.named)
+    job = with_sets(job, start, sent.send, earlier._replace(workspace=local.folder))
+    files, others = sent.paths_in(job)
+    project.follow_ignored_folders(files)
+
+    def loose() -> Iterator[Found]:
+        belongings, folders = project.belongings, tuple(f"{it}/" for it in project.belongings.named)
+        known = (*belongings.ignored, *belongings.files)
+        paths = {path for path in known if not path.startswith(folders)} - belongings.named.keys()
+        paths = {p for p in (paths | downloads.yours.keys()) - files if not is_replaced(p)}
+        yield from project.find(paths, with_contents=False)
+        yield from project.find(additions(local, received), with_contents=True)
+
+    entries = ignored.entries(files | others, loose)
+    project.belongings.note_sent(files, others | ignored.paths)
+    if not run.is_dry:
+        local.save()
+        if received.receipts != receipts:
+            received.save()
+    changes = replace(
+        review.changes(),
+        gone=frozenset(project.belongings.gone),
+        given_up=project.belongings.given_up,
+        named=frozenset(named),
+        folders=ignored.folders,
+        own_downloads=frozenset(unsent if job.get("type") == "container" else ()),
     )
-    named, outside = _named(job, start, local.folder)
-    run, ignored = _run(sent, local, states, named, earlier, start)
-    changes = _changes(local, run, ignored)
-    if job.get("type") == "container":
-        changes = replace(changes, own_downloads=frozenset(unsent))
-    if cluster is None:
-        return Delivery(_with_changes(sent, changes, send))
-    review = Review(local, run, ignored, cluster)
-    relies_on = {path: it for path, it in changes.relies_on.items() if path in local.contents.named}
-    changes = replace(changes, relies_on=relies_on, unchecked=tuple(review.unchecked))
-    _note_sent(local, run, changes, ignored, outside)
-    _save_changed(local, before)
-    _mention_changes(review, run)
-    discarded = [local.folder / path for path in review.discarded]
-    return Delivery(_with_changes(sent, changes, send), review.unreceived, discarded)
+    return with_changes(_with_entries(job, entries), changes, send)
+
+
+class _Sent:
+    """Sends the sources that a job names, and notes their paths."""
+
+    def __init__(
+        self,
+        project: ProjectPaths,
+        unsent: Collection[str],
+        ignored: IgnoredSets,
+        send: Callable[[Source], str],
+    ) -> None:
+        self._project, self._unsent, self._ignored, self._send = project, unsent, ignored, send
+        self._places = {path: place for place, path in project.named.items()}
+        self._own: set[str] = set()  # digests
+
+    def send(self, source: Source) -> str:
+        source = _without(source, self._project.folder, self._unsent)
+        place = self._places.get(source.path)
+        if place is None or source.build is not None:
+            digest = self._send(source)
+        else:
+            digest = self._ignored.send_named(place, source)
+        if source.path == self._project.folder or place is not None:
+            self._own.add(digest)
+        return digest
+
+    def paths_in(self, job: dict[str, Any]) -> tuple[set[str], set[str]]:
+        """Return the paths of the project's own files, and those of the named sources."""
+        files: set[str] = set()
+        others = set(self._project.named)
+        for entry in entries_with("set", job):
+            target = entry.get("target", "")
+            if entry["set"] not in self._own - self._ignored.unread or target.startswith("/"):
+                continue
+            listing = stored_listing(entry["set"], None) or ()
+            paths = {posixpath.join(target, each.path) for each in listing}
+            is_named = bool(target) or self._project.named.keys() >= paths
+            (others if is_named else files).update(paths)
+        # An ignored folder that is sent empty, for the job's results, doesn't bring its files.
+        empty = (files - folders_of(files)) - set(self._project.belongings.files)
+        made = (path for path in empty if (self._project.folder / path).is_dir())
+        outer = {p for path in made for p in (path, *folders_of([path]))}
+        return files - {p for p in outer if self._project.is_ignored(p, is_a_folder=True)}, others
 
 
 def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
-    """Leave the downloads out of a folder. A file that the user has named is always sent.
-
-    A deleted download is among them, because it may have left an empty folder.
-    """
+    """Leave the downloads out of a folder. A file that the user has named is always sent."""
     is_own = source.path == top or source.is_addition or source.build is not None
     if source.name or source.is_temporary or not is_own:
         return source
@@ -97,136 +156,30 @@ def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
     return source._replace(outputs=source.outputs._replace(in_workspace=inside))
 
 
-def _named(job: dict[str, Any], start: Path, top: Path) -> tuple[set[str], dict[str, Path]]:
-    """Return the folder's paths that a job sends by name, and its other sources by their places."""
-    named, outside = set(), {}
-    for path, place in located(job, start.absolute()):
-        if not place or place.startswith("/"):
-            continue
-        if os.path.realpath(top / place) == str(path):
-            named.add(place)
-        else:
-            outside[place] = path
-    return named, outside
+def _mounts(job: dict[str, Any]) -> set[str]:
+    """Return the places of a job's datasets and volumes."""
+    places = [entry.get("target") or entry["dataset"] for entry in entries_with("dataset", job)]
+    volumes = job.get("volumes") if isinstance(job.get("volumes"), list | tuple) else ()
+    places += [volume.get("target") for volume in volumes or () if isinstance(volume, dict)]
+    return {posixpath.normpath(place) for place in places if isinstance(place, str)}
 
 
-def _run(
-    job: dict[str, Any],
-    local: LocalWorkspace,
-    states: Mapping[str, str],
-    named: Collection[str],
-    earlier: EarlierJobs,
-    start: Path,
-) -> tuple[Run, IgnoredPaths]:
-    sent = Sent(job, local.folder)
-    files = sent.originals.entries
-    downloads = earlier_downloads(local.folder, ["."], among=files)
-    downloads |= {p: local.receipts[p].job_id for p in files if states.get(p) == "unchanged"}
-    ignored = IgnoredPaths(local, named, files)
-    datasets = (entry.get("target") or entry["dataset"] for entry in entries_with("dataset", job))
-    replaced = Patterns([*incoming_artifacts(job, earlier), *datasets])
+def _without_inherited(job: dict[str, Any], named: Collection[str]) -> dict[str, Any]:
+    """Drop a resumed job's copies of the paths that this run sends anew, if they still belong."""
 
-    def is_replaced(path: str) -> bool:
-        return replaced.covers(path) or (path not in files and path in sent.everything.entries)
+    def is_outdated(entry: Any) -> bool:
+        if not (isinstance(entry, dict) and "set" in entry and "source" in entry):
+            return False
+        target, name = entry.get("target", ""), posixpath.basename(entry["source"])
+        return entry["source"] == LABEL or target in named or posixpath.join(target, name) in named
 
-    entry_for = partial(_entry_for, local, start)
-    run = Run(files, named, ignored.deletions(), downloads, states, is_replaced, entry_for)
-    return run, ignored
+    if not isinstance(job.get("files"), list | tuple):
+        return job
+    return job | {"files": [entry for entry in job["files"] if not is_outdated(entry)]}
 
 
-def _entry_for(local: LocalWorkspace, start: Path, place: str) -> Entry:
-    """Return the entry of `files` that sends your files for a place in the workspace."""
-    outside = local.contents.outside.get(place)
-    path = Path(os.fsdecode(outside.path)) if outside else local.folder / place
-    source = str(path)
-    with suppress(ValueError):  # it is on another drive
-        source = Path(os.path.relpath(path, os.path.realpath(start))).as_posix()
-    has_own_name = source.startswith("../") and path.name == place
-    return source if source == place or has_own_name else {"source": source, "target": place}
-
-
-def _changes(local: LocalWorkspace, run: Run, ignored: IgnoredPaths) -> LocalChanges:
-    edited = (path for path in run.files if run.states.get(path) == "edited")
-    earlier = local.contents.named.items()
-    return LocalChanges(
-        gone=frozenset(run.gone),
-        downloads=frozenset(run.downloads),
-        edited_downloads={path: local.receipts[path].job_id for path in edited},
-        sends=_digests(run),
-        relies_on={
-            path: digest
-            for path, digest in earlier
-            if path in ignored.roots and not run.is_replaced(path)
-        },
-    )
-
-
-def _digests(run: Run) -> dict[str, str]:
-    """Identify the files under each path that a run names."""
-    entries: dict[str, list[FileEntry]] = {path: [] for path in run.named}
-    for path in sorted(run.files) if run.named else ():
-        if top := innermost(path, run.named):
-            entries[top].append(run.files[path])
-    return {path: digest_of(msgspec.msgpack.encode(its))[:32] for path, its in entries.items()}
-
-
-def _note_sent(
-    local: LocalWorkspace,
-    run: Run,
-    changes: LocalChanges,
-    ignored: IgnoredPaths,
-    outside: Mapping[str, Path],
-) -> None:
-    local.note_sent(run.files)
-    files, named = local.contents.files, local.contents.named
-    for path in run.gone:
-        files.pop(path, None)
-    files |= {path: contents_of(it) for path, it in run.files.items() if it.kind != "directory"}
-    for path in [path for path in named if path in run.files and innermost(path, run.named)]:
-        del named[path]  # a folder around it has taken its place
-    named |= changes.sends
-    for path in local.contents.outside.keys() & run.files.keys():
-        del local.contents.outside[path]
-    local.contents.outside |= as_sent(outside)
-    local.contents.ignored = ignored.ever_sent()
-
-
-def _state(local: LocalWorkspace) -> tuple[object, ...]:
-    return dict(local.receipts), dict(local.choices), local.contents.copy()
-
-
-def _save_changed(local: LocalWorkspace, before: tuple[object, ...]) -> None:
-    savers = local.save_receipts, local.save_choices, local.save_contents
-    for save, old, new in zip(savers, before, _state(local), strict=True):
-        if old != new:
-            save()
-
-
-def _mention_changes(review: Review, run: Run) -> None:
-    if deleted := review.deleted:
-        count = f"{len(deleted):,} files" if len(deleted) > 1 else "1 file"
-        mention(f"the run deletes {count} in the workspace: {some_of(deleted)}")
-    named = [path for path in review.discarded if innermost(path, run.named)]
-    if kept := {*review.undeleted, *named, *review.lagging}:
-        mention(f"the workspace keeps its own version of {some_of(kept)}, which a job has written")
-
-
-def _with_changes(
-    job: dict[str, Any], changes: LocalChanges, send: Callable[[Source], str]
-) -> dict[str, Any]:
-    files = [entry for entry in job["files"] if not _has_changes(entry)]  # of a resumed job
-    return job | {"files": files + _entries_for(changes, send)}
-
-
-def _has_changes(entry: object) -> bool:
-    return isinstance(entry, dict) and entry.get("target") == LOCAL_STATE
-
-
-def _entries_for(changes: LocalChanges, send: Callable[[Source], str]) -> list[dict[str, str]]:
-    if changes == LocalChanges():
-        return []
-    with tempfile.TemporaryDirectory() as folder:
-        Path(folder, CHANGES_FILE).write_bytes(msgspec.json.encode(changes, order="sorted"))
-        label = "the list of your changes"
-        digest = send(Source(label, Path(folder), "", is_temporary=True, is_bookkeeping=True))
-    return [{"set": digest, "target": LOCAL_STATE}]
+def _with_entries(job: dict[str, Any], entries: list[dict[str, str]]) -> dict[str, Any]:
+    """Put the ignored files right after the project's, so that all other sources win."""
+    files = job["files"]
+    first = next(i for i, entry in enumerate(files) if "source" in entry and "target" not in entry)
+    return job | {"files": [*files[: first + 1], *entries, *files[first + 1 :]]}

@@ -296,25 +296,10 @@ def test_workspace_files_missing(reader, follow):
     follow(line, typing("`touch`", f"touch config && {line}"))
 
 
-def test_workspace_lacks_files(reader, follow):
-    reader.write({".jobdignore": "data", "data/a": "old"})
-    done(reader, f"{IN_WORKSPACE} --send data -- true")
-    reader.write({"data/a": "newer"})
-    follow(f"{IN_WORKSPACE} -- grep newer data/a", command())
-
-
 def test_workspace_left_behind(reader, follow):
     done(reader, f"{IN_WORKSPACE} -- touch model && rm -r .jobd-workspace")
     line = f"{IN_WORKSPACE} -- test ! -e model"
     follow(f"{line} 2>&1 | cat", command("jobctl workspace delete 0", then=line))
-
-
-def test_workspace_keeps_files(reader, follow):
-    reader.write({"draft": "", "a": ""})
-    done(reader, f"{IN_WORKSPACE} -- true && rm -r draft .jobd-workspace")
-    agree = "echo y | COLUMNS=1000 python -c 'import pty, sys; pty.spawn(sys.argv[1:])'"
-    line = f"{agree} {IN_WORKSPACE} -- test -e draft | tr -d '\\r'"
-    follow(line, command(then=f"{IN_WORKSPACE} -- test ! -e draft"))
 
 
 def test_workspace_artifacts_lost(reader, follow):

@@ -97,8 +97,8 @@ def test_your_edits_win_and_only_your_deletions_delete(project):
     for name in ("old", "both"):
         Path(name).unlink()
     shutil.rmtree("pkg")
-    ran = project.run("cat config .jobd-replaced/*/config; ls")
-    assert ran.text.split() == ["editedjob", "both", "code", "config", "hidden"]
+    ran = project.run("cat config .jobd-replaced/*/config .jobd-replaced/*/both; ls")
+    assert ran.text.split() == ["editedjob", "job", "code", "config", "hidden"]
     assert "workspace_files_replaced" in ran.err and "list of your changes" not in ran.err
     assert "warning" not in project.run("true").err
 
@@ -110,9 +110,6 @@ def test_downloads_are_not_sent_back_but_an_undone_change_is(project, tmp_path):
     shutil.rmtree(tmp_path / "cache")
     project.write(table="original")
     assert project.run("cat model table").text == "2\noriginal"
-    Path("model").unlink()
-    said = project.run("test -e model").err
-    assert "the workspace keeps its own version of model" in said and "warning" not in said
 
 
 def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(project):
@@ -123,7 +120,7 @@ def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(proje
     assert project.run("cat model; readlink best").text == "2\nnew\n"
     Path("model").rename("backup")
     project.write(model="3\n")
-    assert project.run("cat model").text == "3\n"
+    assert project.run("cat model", "--use=mine").text == "3\n"
     Path("backup").replace("model")
     assert project.run("cat model").text == "1\n"
 
@@ -304,7 +301,7 @@ def test_a_workspace_is_not_deleted_with_the_only_copy_of_a_jobs_artifacts(proje
 def test_a_new_workspace_names_the_downloads_that_it_starts_with(project):
     project.run("mkdir out; echo 1 >out/epoch", "--get", "out")
     project.jobctl("workspace", "delete", ".", "--all", code=0)
-    assert "an earlier download of out/epoch" in project.run("date >out/epoch", "--get", "out").err
+    assert "gets your download of out/epoch" in project.run("date >out/epoch", "--get", "out").err
 
 
 def test_the_library_renews_its_downloads_and_diff_sees_no_change(project, node):
@@ -527,10 +524,9 @@ def test_a_mount_covers_sent_files_only_for_its_own_run(project, tmp_path, flag)
     assert again.text == "minemine" and "warning" not in again.err
 
 
-def test_a_run_is_told_that_a_mount_has_replaced_its_ignored_files(project):
-    project.write(**{".jobdignore": "audio", "audio__owl": "mine"})
+def test_ignored_files_return_after_a_mount_has_replaced_them(project):
+    project.write(**{".gitignore": "audio", "audio__owl": "mine"})
     project.run("true", "--send", "audio")
     assert "warning" not in project.run("true", "--volume=calls:audio").err
-    assert "[workspace_lacks_files]" in project.run("true").err
-    again = project.run("cat audio/owl", "--send", "audio")
+    again = project.run("cat audio/owl")
     assert again.text == "mine" and "warning" not in again.err

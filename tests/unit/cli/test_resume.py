@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from actors.core.files.workspace_update import LOCAL_STATE
 from actors.core.job import Ending
 from actors.core.store.txn import Txn
 from actors.core.text.unmatched import unmatched_note
@@ -36,7 +37,10 @@ def run(served, jobctl, tmp_path, monkeypatch):
         ran = jobctl(*shlex.split(f"{command} {line}"), code=0)
         job_id = ran.text.strip()
         served.do(lambda: served.node.run(job_id, code=1))
-        return spec_of(served, job_id), ran.err
+        spec = spec_of(served, job_id)
+        if "files" in spec:  # without the list of changes, which only a resume has
+            spec["files"] = [each for each in spec["files"] if each.get("target") != LOCAL_STATE]
+        return spec, ran.err
 
     return call
 
@@ -175,13 +179,13 @@ def test_a_project_replaces_the_files_that_were_sent_since(run, job):
 
 
 @pytest.mark.slow
-def test_an_ignored_folder_is_not_sent_again_with_its_parent(run):
+def test_an_ignored_folder_is_not_sent_again_with_its_parent(run, jobctl):
     Path("data").mkdir()
     Path(".jobdignore").write_text("data/")
     first, _ = run("--resumable --send . --send data ls")
     Path("data/new").touch()
-    spec, said = run("--resume ls --send .")
-    assert _sets(spec) == _sets(first) and "yours differ: data/new" in said
+    assert "you have changed data/new" in jobctl("run", "--resume=ls", "--send=.", code=76).err
+    assert _sets(run("--resume ls --send . --use theirs")[0]) == _sets(first)
 
 
 def test_a_job_that_is_named_after_its_script_is_resumed_without_the_suffix(run):
@@ -239,10 +243,34 @@ def test_a_whole_spec_names_the_keys_that_it_drops(run, whole):
     assert "artifacts" not in spec
 
 
-def test_a_resume_names_no_edit_that_it_sends(run):
+def test_a_resume_asks_about_no_edit_that_it_sends(run):
     run("--name j --resumable --send . ls")
     Path("t.py").write_text(SCRIPT % 2)
-    assert "[edited_files]" not in run("--resume j --send t.py")[1]
+    run("--resume j --send t.py")
+
+
+@pytest.mark.parametrize("sending", ["--send . ls", "--project . make", "-t python t.py"])
+def test_your_version_of_a_resume_is_the_whole_command(run, sending):
+    Path("requirements.txt").touch()
+    run(f"--name j --resumable {sending}")
+    Path("t.py").write_text(SCRIPT % 2)
+    assert run("--resume j --use mine")[0] == run(f"--name j --resumable {sending}")[0]
+
+
+def test_a_resume_takes_one_answer_for_all_edits(run, jobctl):
+    run("--name j --resumable --send . ls")
+    Path("t.py").write_text(SCRIPT % 2)
+    Path("new").touch()
+    said = jobctl("run", "--resume=j", "--use=mine", "--use=theirs:new", code=76).err
+    assert "all of your edits or none" in said
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["run --use mine ls", "run --use ours --workspace . ls", "run --use mine: --workspace . ls"],
+)
+def test_an_answer_must_make_sense(run, jobctl, line):
+    assert "--use" in jobctl(*line.split(), code=64).err
 
 
 @pytest.mark.parametrize("has_saved", [False, True])
@@ -269,9 +297,8 @@ def test_a_resume_sends_the_script_that_it_names(run, script):
     Path("old.sh").write_text("false")
     run("--name j --resumable ./old.sh")
     Path(script).write_text("true")
-    resumed, said = run(f"--resume j {script}")
+    resumed, _ = run(f"--resume j {script}")
     assert resumed["files"][-1]["set"] == run(script)[0]["files"][0]["set"]
-    assert "[edited_files]" not in said
 
 
 def test_a_resume_that_corrects_a_result_drops_only_the_path_that_failed(served):

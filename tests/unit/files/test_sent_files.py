@@ -1,6 +1,7 @@
 """A resume's files enter the job folder, even if the node dies or the disk fills at any step."""
 
 import os
+import time
 from itertools import count
 
 import pytest
@@ -9,11 +10,11 @@ from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.job_files import sent_files
-from actors.backends.job_files.sent_files import read_sent
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.sending import Sending
+from actors.core.files.workspace_update import LocalChanges
 from actors.model import keys
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
@@ -26,6 +27,7 @@ FOLDER, ATTEMPT = job_folder("a", 0), keys.attempt("a", 0, 1)
 def without_syncs(monkeypatch):
     monkeypatch.setattr(sent_files, "sync_file_system", go_on)
     monkeypatch.setattr(os, "fsync", go_on)
+    monkeypatch.setattr(time, "sleep", go_on)
 
 
 class Folder:
@@ -34,14 +36,21 @@ class Folder:
         self.store, self.contents = JobDirectories(self.work, None), FolderContents(self.work, None)
         self.top = self.work.path(FOLDER) / "files"
 
-    def send(self, files):
+    def send(self, files, changes=LocalChanges()):  # noqa: B008
+        """Return the codes of the update's notices."""
         chunks = {digest_of(data): data for data in files.values()}
         entries = [FileEntry(p, "file", len(d), (digest_of(d),)) for p, d in sorted(files.items())]
         spec = JobSpec(name="j", type="command", files=(FileSource(set=str(files)),))
-        sending = Sending("a", spec, lay_out([(FileSource(), entries)]), is_mounted=False)
+        sending = Sending(
+            job_id := digest_of(str(files).encode()),
+            spec,
+            lay_out([(FileSource(), entries)]),
+            is_mounted=False,
+            changes=changes,
+        )
         if not self.store.has_received(FOLDER, sending.sources):
             self.store.send(FOLDER, sending, chunks.get, go_on, go_on)
-        return read_sent(self.work.path(FOLDER)).unreplaced
+        return [notice.code for notice in self.store.notices(FOLDER, job_id)]
 
     def carry(self):
         own = Selection(ATTEMPT, ("m",), is_artifacts=True)
@@ -76,9 +85,12 @@ def test_a_resume_survives_a_fault_at_each_step(tmp_path, fault, then):
         unchanged = (folder.top / "same").stat()
         if not is_cut_short(lambda f=folder: f.send(SECOND), steps, fault):
             break
-        assert folder.written() == set(WRITTEN)
-        assert folder.send(then) == ("best", "notes") or then is FIRST
-        assert (folder.files(), folder.written()) == (then | WRITTEN, set(WRITTEN)), steps
+        assert all(path in WRITTEN or path.endswith("/best") for path in folder.written()), steps
+        folder.send(then)
+        found = folder.files()
+        aside = [found.pop(path) for path in list(found) if path.startswith(".jobd-replaced")]
+        assert aside == [b"job"] or (then is FIRST and not aside), steps
+        assert found == then | WRITTEN | ({"best": then["best"]} if aside else {}), steps
         assert (folder.top / "same").stat().st_mtime_ns == unchanged.st_mtime_ns
     assert steps > 10
 
@@ -109,13 +121,29 @@ def test_nothing_is_written_or_deleted_through_a_link_of_the_job(tmp_path):
     (folder := Folder(tmp_path / "work")).send({"data/a": b"1"})
     (folder.top / "data").rename(outside := tmp_path / "outside")
     (folder.top / "data").symlink_to(outside)
-    assert folder.send({"data/b": b"2"}) == ("data", "data/b")
+    assert folder.send({"data/b": b"2"}) == ["workspace_files_replaced"]
+    assert (folder.top / "data/b").read_bytes() == b"2"
     assert [each.name for each in outside.iterdir()] == ["a"]
 
 
 def test_a_written_file_that_comes_back_unchanged_is_not_named_and_stays_the_jobs(tmp_path):
     (folder := Folder(tmp_path)).send({})
     write(folder.top, {"model": b"job"})
-    assert folder.send({"model": b"job"}) == ()
-    assert folder.send({}) == ("model",)
+    assert folder.send({"model": b"job"}) == folder.send({}) == []
     assert folder.files() == {"model": b"job"}
+
+
+@pytest.mark.parametrize(
+    ("changes", "kept", "codes"),
+    [
+        (LocalChanges(), b"yours", ["workspace_files_replaced"]),
+        (LocalChanges(downloads=frozenset({"config"})), b"job", []),
+        (None, b"job", ["unreplaced_files"]),
+    ],
+    ids=["an edit", "a download", "a client of 0.9.0"],
+)
+def test_a_file_that_the_job_has_written_meets(tmp_path, changes, kept, codes):
+    (folder := Folder(tmp_path)).send({"config": b"1"})
+    write(folder.top, {"config": b"job"})
+    assert folder.send({"config": b"yours"}, changes) == codes
+    assert folder.files()["config"] == kept and b"job" in folder.files().values()

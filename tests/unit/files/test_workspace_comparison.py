@@ -1,4 +1,4 @@
-"""A node compares a workspace with your files, and one notice words the differences."""
+"""A node compares a workspace with your files, and reads the list of your changes."""
 
 from __future__ import annotations
 
@@ -7,15 +7,10 @@ import pytest
 from actors.backends.directories.workspace_comparison import Comparison
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.times import SECOND_NS, in_later_second
-from actors.core.files.unreceived import (
-    OutOfTime,
-    Unreceived,
-    differs_by_stamp,
-    fate_of_choice,
-    unreceived_notice,
-)
-from actors.core.files.workspace_update import LocalChanges, is_deleted, replaces, take_changes
+from actors.core.files.workspace_conflicts import OutOfTime, differs_by_stamp
+from actors.core.files.workspace_update import LocalChanges, own_folders, read_changes, replaces
 from actors.errors import InvalidInput
+from actors.model.job_files import FileSource
 from actors.model.workspace_files import AskedFile, HeldFile
 from tests.support.tables import table
 from tests.unit.files.local_files import write
@@ -40,64 +35,6 @@ def asking(path, data):
 def test_what_a_stamp_decides(seen, there, stamp, size_bytes, differs):
     asked = AskedFile("w", (), 0, seen=seen)
     assert differs_by_stamp(asked, HeldFile(there, stamp), size_bytes) is differs
-
-
-@table(
-    {
-        "the node takes it for an edit": (None, True, True, "settled"),
-        "the node is away": (None, True, False, "open"),
-        "it isn't sent, and the node is away": (None, False, True, "open"),
-        "it arrives in a gap": (("missing", True), True, False, "settled"),
-        "it replaces a sent file": (("sent", None), True, False, "settled"),
-        "it is too large to compare now": (("written", None), True, False, "open"),
-        "the workspace has it": (("written", False), False, True, "settled"),
-        "a job's version stays": (("written", True), True, False, "withheld"),
-        "it is ignored, so a sent version stays": (("sent", True), False, True, "withheld"),
-        "it is ignored, and nothing is there": (("missing", True), False, True, "absent"),
-    }
-)
-def test_the_fate_of_a_chosen_download(answer, is_sent, is_edit, fate):
-    held = answer and HeldFile(answer[0], "stamp", answer[1])
-    assert fate_of_choice(held, is_sent=is_sent, is_edit=is_edit) == fate
-
-
-def line(*flags):
-    return " ".join(["jobctl run", *flags, "-- ls"])
-
-
-@table(
-    {
-        "your own line": (
-            ["data", {"job": "j"}],
-            {"line": line},
-            "run `jobctl run --send data --from-job j -- ls`",
-        ),
-        "a node knows only the flags": (["my data", "my data"], {}, "add `--send 'my data'`"),
-        "a program has no flags": (
-            [{"job": "j"}],
-            {"has_flags": False},
-            'add {"job": "j"} to `files`',
-        ),
-        "no flag has a target": (
-            [{"source": "/d"}],
-            {"line": line},
-            'add {"source": "/d"} to `files`',
-        ),
-    }
-)
-def test_the_remedy(entries, options, remedy):
-    groups = [Unreceived("your", ["a"], [entry]) for entry in entries]
-    assert unreceived_notice(groups, **options).remedy == f"to use yours, {remedy}"
-
-
-@pytest.mark.parametrize(
-    ("count", "sent"), [(10, "--send d/0 --get d/0"), (11, "--send d --get d ")]
-)
-def test_downloads_without_artifacts_are_stored_first(count, sent):
-    groups = [Unreceived("your", [f"d/{n}" for n in range(count)], [], "from job j")]
-    notice = unreceived_notice(groups)
-    assert sent in notice.remedy and notice.remedy.endswith("add `--from-job my-files`")
-    assert notice.text.endswith("more (from job j)")
 
 
 def test_a_comparison_follows_no_link_and_stays_inside(tmp_path):
@@ -145,13 +82,36 @@ def test_the_times_of_files_that_replace_others(arriving, replaced, now, expecte
     assert times == {path: ns(seconds) for path, seconds in expected.items()}
 
 
-def test_a_dataset_or_a_volume_comes_and_goes_with_each_run():
+def test_a_dataset_or_a_volume_comes_with_each_run():
     assert replaces("sent", "mount:set", "mount:set", is_download=False)
-    assert is_deleted("data", "mount:set", LocalChanges())
 
 
-@table({"too large": (2**26 + 1, b"{}"), "invalid": (2**26, b"[]")})
+@table(
+    {
+        "too large": (2**26 + 1, b"{}"),
+        "invalid": (2**26, b"[]"),
+        "../answered": (1, b'{"given_up": {"../answered": "1"}}'),
+        "../named": (1, b'{"named": ["../named"]}'),
+        "../spared": (1, b'{"folders": {"../spared": "1"}}'),
+        "../older": (1, b'{"unchecked": [{"file": {"path": "../older"}}]}'),
+    }
+)
 def test_a_bad_list_of_changes_is_refused(size_bytes, data, request):
-    listed = FileEntry(".jobd-workspace/changes.json", "file", size_bytes, ("chunk",))
+    listed = FileEntry("changes.json", "file", size_bytes, ("chunk",))
     with pytest.raises(InvalidInput, match=request.node.callspec.id):
-        take_changes([listed], lambda _: data)
+        read_changes([listed], lambda _: data)
+
+
+@table(
+    {
+        "its own set": ([FileSource(set="s", target="data"), FileSource(target="data2")], True),
+        "another set": ([FileSource(set="t", target="data")], False),
+        "a further source": (
+            [FileSource(set="s", target="data"), FileSource(target="data/a")],
+            False,
+        ),
+        "equal artifacts": ([FileSource(set="s", target="data", job="j")], False),
+    }
+)
+def test_a_folder_may_be_spared_only_if_it_gets(sources, may_be_spared):
+    assert bool(own_folders(LocalChanges(folders={"data": "s@1"}), sources)) is may_be_spared

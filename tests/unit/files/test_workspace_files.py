@@ -9,8 +9,8 @@ from itertools import count
 
 import pytest
 
+from actors.backends.directories.folder_update import FolderUpdate
 from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.directories.workspace_files import WorkspaceUpdate
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.kept import KeptDirectories
 from actors.backends.folder_store.shared import JobDirectories
@@ -55,9 +55,11 @@ class Workspace:
         """Return the codes of the update's notices."""
         chunks, job_id = {digest_of(data): data for data in files.values()}, str(next(self._jobs))
         entries = [FileEntry(p, "file", len(d), (digest_of(d),)) for p, d in sorted(files.items())]
-        visit = Visit(str(self.top), False, changes=LocalChanges(**changes))
+        visit = Visit(str(self.top), False)
         laid_out, spec = lay_out([(FileSource(), entries)]), JobSpec(name="j", type="command")
-        sending = Sending(job_id, spec, laid_out, is_mounted=False, visit=visit)
+        sending = Sending(
+            job_id, spec, laid_out, is_mounted=False, visit=visit, changes=LocalChanges(**changes)
+        )
         self.store.send(FOLDER, sending, chunks.get, go_on, check)
         return [notice.code for notice in self.store.notices(FOLDER, job_id)]
 
@@ -102,7 +104,7 @@ def test_any_run_completes_an_update_that_has_crashed(tmp_path, is_next_older):
 def test_a_file_that_a_crashed_update_has_moved_in_still_counts_as_sent(it, monkeypatch):
     it.send({"a": b"1"})
     with monkeypatch.context() as patch, pytest.raises(Crash):
-        patch.setattr(WorkspaceUpdate, "_notices", crash)
+        patch.setattr(FolderUpdate, "_notices", crash)
         it.send({"a": b"22", "b": b"22"})
     assert it.send({"a": b"333"}, gone=frozenset({"b"})) == []
     assert it.contents() == {"a": b"333"}
@@ -111,7 +113,7 @@ def test_a_file_that_a_crashed_update_has_moved_in_still_counts_as_sent(it, monk
 def test_a_file_that_a_crashed_update_has_deleted_is_sent_again(it, monkeypatch):
     it.send({"a": b"1"})
     with monkeypatch.context() as patch, pytest.raises(Crash):
-        patch.setattr(WorkspaceUpdate, "_notices", crash)
+        patch.setattr(FolderUpdate, "_notices", crash)
         it.send({}, gone=frozenset({"a"}))
     assert it.send({"a": b"1"}) == [] and it.contents() == {"a": b"1"}
 

@@ -2,39 +2,32 @@
 
 from __future__ import annotations
 
-import os
-import re
 import time
 
 import msgspec
 import pytest
 
-from actors.backends.job_files import sent_files
 from actors.errors import Conflict, InvalidInput
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.downloads.received import Received
 from jobd.files.outputs import EarlierJobs
-from jobd.files.workspaces import local_workspace
-from jobd.files.workspaces.ignored_paths import IgnoredPaths
+from jobd.files.workspaces import ignored_sets, local_workspace
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
 from jobd.notices import collecting_facts
 from jobd.system import machine
 from tests.support.tables import table
-from tests.unit.files.workspace_pair import ID, Pair, files_of, go_on, set_aside_in
+from tests.unit.files.workspace_pair import (
+    DOWNLOADED,
+    ID,
+    IGNORED_OUT,
+    SENT_DATA,
+    TWO_MODELS,
+    files_of,
+    pair,
+    set_aside_in,
+)
 
-TWO_MODELS = "run; job out/w=1 out/same=s; run; job out/w=2; get r2"
-SENT_DATA = "you .jobdignore=data data/a=1 data/b=1; run data"
-IGNORED_OUT = "you .jobdignore=out"
-DOWNLOADED = "run; job out/d/a=1 out/w=1; get r1"
-
-
-@pytest.fixture
-def pair(tmp_path, monkeypatch):
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    monkeypatch.setattr(sent_files, "sync_file_system", go_on)
-    monkeypatch.setattr(os, "fsync", go_on)
-    monkeypatch.setattr(time, "sleep", go_on)
-    return Pair(tmp_path)
+__all__ = ["pair"]
 
 
 @table(
@@ -55,8 +48,13 @@ def pair(tmp_path, monkeypatch):
             "",
         ),
         "your deletion arrives with its folder": ("you d/a=1 b=1; run; you d=; run", "b=1", ""),
-        "it spares a job's version": ("you a=1; run; job a=j; you a=; run", "a=j", ""),
-        "and a job's files in that folder": ("you d/a=1; run; job d/b=j; you d=; run", "d/b=j", ""),
+        "it sets a job's version aside": ("you a=1; run; job a=j; you a=; run", "", "a=j"),
+        "only once": ("you a=1; run; you a=; run; job a=j; run", "a=j", ""),
+        "and spares a job's files in that folder": (
+            "you d/a=1; run; job d/b=j; you d=; run",
+            "d/b=j",
+            "",
+        ),
         "a file that you both have deleted": ("you a=1; run; job a=; you a=; run", "", ""),
         "a lost run loses no deletion": ("you a=1; run; you a=; lost; run", "", ""),
         "a job's deletion lasts": ("you d/a=1; run; job d=; run", "", ""),
@@ -68,30 +66,112 @@ def pair(tmp_path, monkeypatch):
         "a folder displaces a job's file": ("run; job a=j; you a/b=1; run", "a/b=1", "a=j"),
         "a folder merges with a job's": ("run; job d/a=j; you d/b=1; run", "d/a=j d/b=1", ""),
         "ignoring deletes nothing": ("you a=1; run; you .jobdignore=a; run", "a=1", ""),
-        "nor does a deletion under an ignored path": (
-            f"{SENT_DATA}; you data/a=; run",
+        "sent data gets your edits and additions": (
+            f"{SENT_DATA}; you data/a=2 data/d/c=1; run",
+            "data/a=2 data/b=1 data/d/c=1",
+            "",
+        ),
+        "also after a lost run": (f"{SENT_DATA}; you data/a=2; lost; run", "data/a=2 data/b=1", ""),
+        "but a job's changes there stay": (
+            f"{SENT_DATA}; job data/a=j data/c=j; you data/b=2; run",
+            "data/a=j data/b=2 data/c=j",
+            "",
+        ),
+        "a pattern for files is no different": (
+            "you .gitignore=*.csv d/a.csv=1; run d; you d/a.csv=2 d/b.csv=1 e.csv=1; run",
+            "d/a.csv=2 d/b.csv=1",
+            "",
+        ),
+        "a sent file doesn't bring its neighbours": (
+            "you .gitignore=data data/a=1; run data/a; you data/a=2 data/b=1; run; run",
+            "data/a=2",
+            "",
+        ),
+        "a folder that Git has come to ignore still belongs": (
+            "you .gitignore=*.pt d/a=1 d/w.pt=1; run; you .gitignore=d\\n*.pt d/a=2 d/b=1; run",
+            "d/a=2 d/b=1",
+            "",
+        ),
+        "and so does such a file": ("you a=1; run; you .gitignore=a; run; you a=2; run", "a=2", ""),
+        "and a folder from elsewhere": (
+            "you ../lib/a=1; run ../lib; you ../lib/a=2 ../lib/b=1; run",
+            "lib/a=2 lib/b=1",
+            "",
+        ),
+        "until the project has its own": ("you ../f=1; run ../f; you f=2 ../f=3; run", "f=2", ""),
+        "or it is gone": ("you ../f=1; run ../f; you ../f=; run", "f=1", ""),
+        ".jobdignore ends that, and deletes nothing": (
+            f"{SENT_DATA}; you .jobdignore=data data/a=2 data/b= data/c=1; run",
             "data/a=1 data/b=1",
             "",
         ),
-        "until the path is sent": (f"{SENT_DATA}; you data/a=; run; run data", "data/b=1", ""),
-        "sending one file spares its neighbours": (
-            f"{SENT_DATA}; you data/a= data/b=2; run data/b",
+        "also for a part": (
+            f"{SENT_DATA}; you .jobdignore=a data/a=2 data/b=2; run",
             "data/a=1 data/b=2",
             "",
         ),
-        "a pattern for folders protects the moved data": (
-            "you .jobdignore=data/ data/a=1; run data; you data=; run",
-            "data/a=1",
+        "and for downloads": (
+            f"{DOWNLOADED}; you .jobdignore=out out/w=2 out/d= out/new=1; run",
+            "out/d/a=1 out/w=1",
             "",
         ),
-        "so does an ignore file that has gone with it": (
-            "you data/.jobdignore=a data/a=1; run data/a; you data=; run",
+        "credentials stay as they were sent": ("you k.pem=1; run k.pem; run", "k.pem=1", ""),
+        "but go once they have changed": ("you k.pem=1; run k.pem; you k.pem=2; run", "", ""),
+        "unless you send them": ("you k.pem=1; run k.pem; you k.pem=2; run k.pem", "k.pem=2", ""),
+        "a likely name counts too": (
+            "you .gitignore=*.json token.json=1; run token.json; you token.json=2; run",
+            "",
+            "",
+        ),
+        "as does one from elsewhere": (
+            "you ../.aws/config=1; run ../.aws/config; you ../.aws/config=2; run",
+            "",
+            "",
+        ),
+        "new credentials among your data stay here": (
+            f"{SENT_DATA}; you data/k.pem=1 data/secrets.json=1; run",
+            "data/a=1 data/b=1",
+            "",
+        ),
+        "naming the path confirms a deletion there": (
+            f"{SENT_DATA}; you data/a=; run data",
+            "data/b=1",
             "data/a=1",
+        ),
+        "a named path returns if it was deleted as a whole": (
+            f"{SENT_DATA}; delete data; run; run data",
+            "data/a=1 data/b=1",
             "",
         ),
         "data that is no longer ignored gets your deletions": (
-            f"{SENT_DATA}; you .jobdignore= data/a=; run; you data=; run",
+            f"{SENT_DATA}; you .gitignore=; run; you data=; run",
             "",
+            "",
+        ),
+        "an ignored download gets your edits and additions": (
+            f"{IGNORED_OUT}; {DOWNLOADED}; you out/w=2 out/d/b=1 out/e/c=1; run",
+            "out/d/a=1 out/d/b=1 out/e/c=1 out/w=2",
+            "out/w=1",
+        ),
+        "but the files that its folder had before stay here": (
+            f"{IGNORED_OUT} out/raw/a=1 out/old=1; {DOWNLOADED}; you out/old=2 out/raw/b=1; run",
+            "out/d/a=1 out/w=1",
+            "",
+        ),
+        "a single download doesn't bring its neighbours": (
+            f"{IGNORED_OUT}; run; job out/w=1; get r1 out/w; you out/w=2 out/b=1; run",
+            "out/w=2",
+            "out/w=1",
+        ),
+        "your own file that equals a result gets your edits too": (
+            f"{IGNORED_OUT} out/w=1; run; job out/w=1; get r1; run; you out/w=2; run",
+            "out/w=2",
+            "out/w=1",
+        ),
+        "a lost download stays away": ("run; job out/w=1; get r1; run; job out=; run", "", ""),
+        "unless you send its folder": (
+            "run; job out/w=1 out/a=1; get r1; run; job out/w= out/a=2; run out",
+            "out/a=2 out/w=1",
             "",
         ),
         "a download never undoes a later run": (
@@ -125,12 +205,18 @@ def pair(tmp_path, monkeypatch):
             "out/w=2",
         ),
         "a restored download returns after its deletion": (
-            "run; job out/w=1; get r1; you out/w=; run; job out/w=; you out/w=1; run",
+            "run; job out/w=1; get r1; you out/w=; run theirs; job out/w=; you out/w=1; run",
             "out/w=1",
             "",
         ),
         "a foreign download fills a gap": ("run; get x out/w=x; run", "out/w=x", ""),
-        "but replaces no result": ("run; job out/w=1; get x out/w=x; run", "out/w=1", ""),
+        "also if it is ignored": (f"{IGNORED_OUT}; run; get x out/w=x; run", "out/w=x", ""),
+        "or equals a result": ("run; job out/w=1; get x out/w=1; run", "out/w=1", ""),
+        "and then lags like any other": (
+            "get x out/w=x; run; job out/w=1; run; run",
+            "out/w=1",
+            "",
+        ),
         "copied artifacts replace a result": (
             f"{TWO_MODELS}; run r1",
             "out/same=s out/w=1",
@@ -144,188 +230,69 @@ def pair(tmp_path, monkeypatch):
     }
 )
 def test_the_files_of_a_run(story, files, set_aside, pair):
-    pair.play(story)
+    assert not pair.play(story).refusal
     assert (files_of(pair.theirs), set_aside_in(pair.theirs)) == (files, set_aside)
     assert set_aside or "workspace_files_replaced" not in pair.said
 
 
+def test_a_path_that_the_workspace_has_lost_is_named_once(pair):
+    pair.play(f"{SENT_DATA}; delete data; run")
+    assert [notice.code for notice in pair.notices] == ["workspace_files_missing"]
+    assert not pair.play("run").said
+
+
+def test_an_edit_of_a_download_gets_no_warning(pair):
+    assert not pair.play(f"{DOWNLOADED}; you out/w=2; run").said
+
+
 @table(
     {
-        "a download that lags": ("run; job out/w=1; get r1; run; job out/w=2; run", "", ""),
-        "even if you send it": ("run; job out/w=1; get r1; run; job out/w=2; run out", "", ""),
-        "or a queued run rewrites it": ("run; job out/w=1; run; get r1; job out/w=2; run", "", ""),
-        "an older job's download": (f"{TWO_MODELS}; get r1; run", "out/w", "--from-job r1:out/w"),
-        "in each run": (f"{TWO_MODELS}; get r1; run; run", "out/w", "--from-job r1:out/w"),
-        "also if it is ignored": (
-            f"{IGNORED_OUT}; {TWO_MODELS}; get r1; run",
-            "out/w",
-            "--from-job r1:out/w",
-        ),
-        "also if you had it already": (
-            "run; job out/w=1; get r1; run; job out/w=2; get r1; run",
-            "out/w",
-            "--from-job r1:out/w",
-        ),
-        "also a link": (
-            "run; job out/l->a; run; job out/l->b; get r1; run",
-            "out/l",
-            "--from-job r1:out/l",
-        ),
-        "but no equal link": ("run; job out/l->a; run; job out/l->a; get r1; run", "", ""),
-        "nor a file that was written anew": (
-            "run; job out/w=1; run; job out/w=1; get r1; run",
-            "",
-            "",
-        ),
-        "also if the node is away": (
-            f"{TWO_MODELS}; away; get r1; run",
-            "out/w",
-            "--from-job r1:out/w",
-        ),
-        "the run that copies it": (f"{TWO_MODELS}; get r1; run r1", "", ""),
-        "and the run after that": (f"{TWO_MODELS}; get r1; run r1; run", "", ""),
-        "unless that run never started": (
-            f"{TWO_MODELS}; get r1; lost r1; run",
-            "out/w",
-            "--from-job r1:out/w",
-        ),
-        "a later rewrite ends it": (f"{TWO_MODELS}; get r1; run; job out/w=3; run", "", ""),
-        "so does your edit": (f"{TWO_MODELS}; get r1; you out/w=mine; run", "", ""),
-        "and the newer download": (f"{TWO_MODELS}; get r1; get r2; run", "", ""),
-        "an old checkpoint that is gone": (
-            "run; job out/w=1; run; job out/w=; get r1; run",
-            "out/w",
-            "--from-job r1:out/w",
-        ),
-        "is named once": ("run; job out/w=1; run; job out/w=; get r1; run; run", "", ""),
-        "a foreign download": (
-            "run; job out/w=1; get x out/w=x; run",
-            "out/w",
-            "--from-job my-files",
-        ),
-        "a foreign download that arrives": ("you out/w=1; run; get x out/w=x --force; run", "", ""),
-        "a lost download": ("run; job out/w=1; get r1; run; job out=; run", "", ""),
-        "that you send": (
-            "run; job out/w=1; get r1; run; job out=; run out",
-            "out/w",
-            "--from-job r1:out/w",
-        ),
-        "arrives by its own name": ("run; job out/w=1; get r1; run; job out=; run out/w", "", ""),
-        "a pattern ignores the data's files": (
-            "you .jobdignore=*.csv d/a.csv=1 d/code=1; run d; you d/a.csv=2 d/b.csv=1 d/code=; run",
-            "d/a.csv, d/b.csv",
-            "--send d",
-        ),
-        "and their run never started": (
-            "you .jobdignore=d/* d/a=1; run d; you d/a=2; lost d; run",
-            "d",
-            "--send d",
-        ),
-        "all ignored files in it are gone": (
-            "you .jobdignore=raw d/raw/a=1 d/b=1; run d; you d/raw=; run",
-            "",
-            "",
-        ),
-        "a named folder had nothing ignored": (
-            "you .jobdignore=*.log d/a=1; run d; you d/a.log=1; run",
-            "",
-            "",
-        ),
-        "a folder from elsewhere": ("you ../lib/a=1; run ../lib; run", "", ""),
-        "that you have changed": (
-            "you ../lib/a=1; run ../lib; you ../lib/a=2; run; run",
-            "lib",
-            "--send ../lib",
-        ),
-        "and sent again": ("you ../lib/a=1; run ../lib; you ../lib/a=2; run ../lib; run", "", ""),
-        "or deleted": ("you ../lib/a=1; run ../lib; you ../lib=; run", "", ""),
-        "or that the workspace has dropped": (
-            "you ../f=1; run ../f; job f=; you ../f=2; run",
-            "",
-            "",
-        ),
-        "unchanged data": (f"{SENT_DATA}; run", "", ""),
-        "touched data": (f"{SENT_DATA}; you data/a=1; run", "", ""),
-        "data that a job has changed": (f"{SENT_DATA}; job data/a=j data/c=j; run", "", ""),
-        "an edit": (f"{SENT_DATA}; you data/a=2; run; run", "data/a", "--send data"),
-        "an addition": (f"{SENT_DATA}; you data/d/c=1; run", "data/d/c", "--send data"),
-        "a deletion": (f"{SENT_DATA}; you data/a=; run", "data/a", "--send data"),
-        "the whole path is gone": (f"{SENT_DATA}; you data=; run", "", ""),
-        "the changes were sent": (f"{SENT_DATA}; you data/a= data/b=2; run data; run", "", ""),
-        "only one of them": (
-            f"{SENT_DATA}; you data/a=2 data/b=2; run data/a; run",
-            "data/b",
-            "--send data",
-        ),
-        "their run never started": (
-            f"{SENT_DATA}; you data/a=2; lost data; run",
-            "data",
-            "--send data",
-        ),
-        "but had nothing new": (f"{SENT_DATA}; lost data; run", "", ""),
-        "or a later run has made up for it": (
-            f"{SENT_DATA}; you data/a=2; lost data/a; run data; run",
-            "",
-            "",
-        ),
-        "the data is no longer ignored": (
-            f"{SENT_DATA}; you data/a=2; lost data; you .jobdignore=; run",
-            "",
-            "",
-        ),
-        "the workspace has dropped the path": (
-            f"{SENT_DATA}; job data=; you data/a=2; run",
-            "",
-            "",
-        ),
-        "data that was never sent": (
-            "you .jobdignore=data data/a=1; run; you data/a=2; run",
-            "",
-            "",
-        ),
-        "the neighbours of a sent file": (
-            "you .jobdignore=data data/a=1; run data/a; you data/a=2 data/b=1; run",
-            "data/a",
-            "--send data/a",
-        ),
-        "a folder that you have ignored since": (
-            "you d/e/a=1; run; you .jobdignore=d d/b=1; run",
-            "d/b",
-            "--send d",
-        ),
-        "downloads are no additions": (
-            f"{IGNORED_OUT} out/mine=1; run out; job out/w=1; get r1; run",
-            "",
-            "",
-        ),
-        "an edit of an ignored download": (
-            f"{IGNORED_OUT}; run; job out/w=1; get r1; you out/w=2; run",
-            "out/w",
-            "--send out/w",
-        ),
-        "is named once, too": (
-            f"{IGNORED_OUT}; run; job out/w=1; get r1; you out/w=2; run; run",
-            "",
-            "",
-        ),
+        "credentials": ("you k.pem=1; run k.pem; you k.pem=2", "only --send sends it"),
+        "a path in .jobdignore": (f"{SENT_DATA}; you .jobdignore=data data/a=2", "its old data"),
+        "a foreign download": ("run; get x out/w=x", "gets your download of out/w"),
+        "an old checkpoint": ("run; job out/w=1; run; job out/w=; get r1", "no longer has"),
     }
 )
-def test_the_notice_about_your_files(story, named, flags, pair):
-    notices = [it for it in pair.play(story).notices if it.code == "workspace_lacks_files"]
-    found = [re.search(r"(?:of|to) (.*?) \(.*add `(.*)`", it.message) for it in notices]
-    assert [match.groups() for match in found] == ([(named, flags)] if named else [])
+def test_a_run_says_once_what_becomes_of(story, words, pair):
+    assert words in pair.play(f"{story}; run").said and not pair.notices
+    assert not pair.play("run").said
 
 
-def test_a_named_path_that_the_workspace_has_lost_is_named_each_time(pair):
-    pair.play(f"{SENT_DATA}; job data=; run data; run data")
-    assert [notice.code for notice in pair.notices] == ["workspace_files_missing"]
+@pytest.fixture
+def large_data(pair, monkeypatch):
+    monkeypatch.setattr(ignored_sets, "_LARGE_FILES", 2)
+    monkeypatch.setattr(ignored_sets, "SETTLED_NS", -(10**9))
+    return pair.play(f"{SENT_DATA}; run")
 
 
-def test_data_of_0_8_0_may_have_changed_until_it_is_sent_again(pair):
-    pair.play(SENT_DATA)
-    (pair.mine / ".jobd-workspace/contents").unlink()
-    assert "any changes to data " in pair.play("run").said
-    assert not pair.play("run data; run").notices
+@pytest.mark.parametrize("flags", ["", "data"])
+def test_nobody_reads_a_large_folder_that_has_not_changed(flags, large_data):
+    large_data.play(f"run {flags}; you code=1; run {flags}")
+    assert "data" not in large_data.read and large_data.spared == {"data"}
+    assert files_of(large_data.theirs) == "code=1 data/a=1 data/b=1"
+
+
+@table(
+    {
+        "an edit": ("you data/a=2; run", "data/a=2 data/b=1"),
+        "an edit whose first run is lost": ("you data/a=2; lost; run", "data/a=2 data/b=1"),
+        "an addition": ("you data/d/c=1; run", "data/a=1 data/b=1 data/d/c=1"),
+        "a deletion": ("you data/c=1; run; you data/a=; run mine; run", "data/b=1 data/c=1"),
+        "a run for later": ("queue; you data/a=2; run; turn; run", "data/a=2 data/b=1"),
+        "a part that is no longer withheld": (
+            "you .jobdignore=c data/c=1; run; run; you .jobdignore=; run",
+            "data/a=1 data/b=1 data/c=1",
+        ),
+        "a deletion of the whole there": ("delete data; run data", "data/a=1 data/b=1"),
+    }
+)
+def test_a_large_folder_gets(story, files, large_data):
+    assert files_of(large_data.play(story).theirs) == files and not large_data.refusal
+
+
+def test_a_large_folder_is_read_again_while_a_file_may_change_unnoticed(large_data, monkeypatch):
+    monkeypatch.setattr(ignored_sets, "SETTLED_NS", 60 * 10**9)
+    assert "data" in large_data.play("you data/a=2; run; run").read
 
 
 def test_a_sent_list_of_0_8_0_still_opens(pair):
@@ -335,18 +302,9 @@ def test_a_sent_list_of_0_8_0_still_opens(pair):
     assert files_of(pair.play("run").theirs) == "a=j"
 
 
-def test_a_path_stays_known_while_a_queued_run_may_bring_it(pair):
-    pair.is_idle = False
-    assert (
-        "data/a"
-        in pair.play("run; you .jobdignore=data data/a=1; lost data; you data/a=2; lost").said
-    )
-
-
-def test_the_first_line_counts_deletions_and_no_discarded_file(pair):
-    pair.play("you a=1 b=1 c=1; run; job c=j out/w=1; get r1; you a= b= c=; run out/w")
-    assert "deletes 2 files in the workspace: a, b" in pair.said
-    assert "its own version of c, out/w" in pair.said and pair.discarded == ["out/w"]
+def test_the_first_line_counts_deletions(pair):
+    pair.play("you a=1 d/b=1; run; you a= d=; run")
+    assert pair.said == "the run deletes 2 files in the workspace: a, d/b"
     assert not pair.play("run").facts
 
 
@@ -419,7 +377,7 @@ def test_a_replaced_file_gets_a_later_second_and_the_run_waits_for_it(pair, monk
             "out/d/a=1 out/w=1",
         ),
         "your edit of an unchanged file stays": (
-            f"{IGNORED_OUT}; run; job out/w=1; get r1; you out/w=m; run; job; get r2",
+            f"{IGNORED_OUT}; run; job out/w=1; get r1; queue; you out/w=m; turn; job; get r2",
             "out/w=m",
             "",
         ),
@@ -446,20 +404,14 @@ def test_the_files_after_a_download(story, files, set_aside, pair):
     assert (files_of(pair.mine), set_aside_in(pair.mine)) == (files, set_aside)
 
 
-def test_a_run_says_once_that_the_workspace_keeps_a_deleted_download(pair):
-    pair.play(f"{DOWNLOADED}; you out=; delete out/w; run")
-    assert pair.said == "the workspace keeps its own version of out/d/a, which a job has written"
-    assert not pair.play("run").said
-
-
 def test_a_download_that_is_left_only_here_is_not_sent_back(pair):
     pair.play(f"{DOWNLOADED}; delete out/d; run; job out/w=2; get r2; run")
     assert files_of(pair.theirs) == "out/w=2"
 
 
-def test_an_edited_file_of_a_replaced_run_is_still_known_as_a_download(pair):
+def test_an_edited_file_of_a_replaced_run_still_belongs_to_the_project(pair):
     pair.play(f"{IGNORED_OUT}; {DOWNLOADED}; run; job out/d= out/w=2; you out/d/a=m; get r2; run")
-    assert "--send out/d/a" in pair.said
+    assert files_of(pair.theirs) == "out/d/a=m out/w=2"
 
 
 def test_a_file_that_you_restore_from_the_rest_of_a_run_is_yours(pair):
@@ -474,7 +426,7 @@ def test_an_unchanged_download_belongs_to_the_latest_run_of_its_workspace(pair):
 
 @pytest.mark.parametrize("has_workspace", [False, True])
 def test_a_resume_from_another_folder_says_where_its_files_go(has_workspace, tmp_path):
-    spec = {"type": "command", "cmd": "make", "project": "."}
+    spec = {"type": "command", "cmd": "make", "project": ".", "checkpoint": {"folder": False}}
     spec |= {"workspace": {"id": "1" * 26}} if has_workspace else {}
     with collecting_facts() as facts:
         with_all_sets(
@@ -499,13 +451,12 @@ def test_a_download_transfers_nothing_twice(pair):
     assert (pair.done.files, pair.done.received_bytes) == (2, 2) and not pair.notices
 
 
-def test_a_folder_that_returns_knows_its_files_and_deletes_none(pair):
+def test_a_folder_that_returns_knows_its_files_and_asks_before_it_deletes_any(pair):
     pair.play(f"you scratch=1; {SENT_DATA}; job out/w=1; get r1; you scratch= out= data/a=2")
     LocalWorkspace(pair.mine).forget()
-    (local := LocalWorkspace(pair.mine)).return_to(ID)
-    assert local.forget_sent(IgnoredPaths(local).deletions()) == ["scratch"]
-    assert [notice.code for notice in pair.play("run").notices] == ["workspace_lacks_files"]
-    assert "scratch=1" in files_of(pair.theirs)
+    LocalWorkspace(pair.mine).return_to(ID)
+    assert "deleted or renamed out, scratch," in pair.play("run").refusal
+    assert files_of(pair.play("run theirs").theirs) == "data/a=2 data/b=1 out/w=1 scratch=1"
 
 
 def test_a_damaged_mark_is_an_error(pair):

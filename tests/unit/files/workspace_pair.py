@@ -2,10 +2,11 @@
 
 you a=1 b=      write files, or delete those without contents; `d/a->x` is a link
 run FLAGS       submit a run and let it start; `lost` submits a run that never starts
+queue FLAGS     submit a run that starts at the next `turn`
 job a=1 b=      the last run writes or deletes files, and then has the artifacts `out`
 get JOB PATHS   download a run, such as `r1`, or else the foreign job `x` with the same files
 delete PATHS    delete paths in the workspace, as `jobctl workspace delete` does
-away            the workspace's node gives no answers from now on
+away            the workspace's node gives no answers, until it is `back`
 """
 
 from __future__ import annotations
@@ -13,44 +14,70 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import time
 from itertools import count
-from pathlib import Path, PurePath
+from pathlib import Path
+
+import msgspec
+import pytest
+from msgspec.structs import replace
 
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.folder_store.workspaces import WorkspaceDirectories
+from actors.backends.job_files import sent_files
 from actors.core.disk.workspace_paths import PathDeletion
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import workspace_folder
 from actors.core.files.layout import lay_out
-from actors.core.files.listing import FileEntry
 from actors.core.files.sending import Sending
 from actors.core.files.times import with_times
-from actors.core.files.unreceived import unreceived_notice
-from actors.core.files.workspace_update import Visit, take_changes
+from actors.core.files.workspace_update import (
+    LOCAL_STATE,
+    LocalChanges,
+    Visit,
+    own_folders,
+    read_changes,
+)
+from actors.errors import Conflict
 from actors.folders.packing import pack, walk
 from actors.model.ids import id_time_ms
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
+from actors.model.workspace_files import AskedFile
+from jobd.client.workspace_questions import note_download
+from jobd.files.answers import SIDES, Answers, Unanswered
 from jobd.files.downloads.download import Download, write_replanning
 from jobd.files.downloads.received import Received
 from jobd.files.downloads.replaced_runs import Success
 from jobd.files.downloads.sent_sets import Sent
 from jobd.files.outputs import EarlierJobs
 from jobd.files.sources import prepare
-from jobd.files.workspaces.chosen_downloads import choose
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.files.workspaces.workspace_review import Cluster
-from jobd.files.workspaces.workspace_sending import with_workspace_sets
+from jobd.files.workspaces.workspace_sending import Run, with_workspace_sets
 from jobd.notices import collecting_facts, reporting_to
 
 ID = "0" * 26
+TWO_MODELS = "run; job out/w=1 out/same=s; run; job out/w=2; get r2"
+SENT_DATA = "you .gitignore=data data/a=1 data/b=1; run data"
+IGNORED_OUT = "you .gitignore=out"
+DOWNLOADED = "run; job out/d/a=1 out/w=1; get r1"
 
 
 def go_on(*_):
     pass
+
+
+@pytest.fixture
+def pair(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setattr(sent_files, "sync_file_system", go_on)
+    monkeypatch.setattr(os, "fsync", go_on)
+    monkeypatch.setattr(time, "sleep", go_on)
+    return Pair(tmp_path)
 
 
 class Pair:
@@ -63,8 +90,9 @@ class Pair:
         self.theirs = self._folder / "files"
         self._chunks, self._sets, self._jobs = {}, {}, {}
         self._seconds = count(10**9)  # every change gets its own time
-        self.is_away, self.is_idle = False, True
-        self.notices, self.facts, self.discarded = [], [], []
+        self.is_away, self._queue, self.prompt = False, [], None
+        self.notices, self.facts, self.refusal = [], [], ""
+        self.read, self.spared = [], set()  # the last run's sources, by the client and the node
 
     def play(self, story: str) -> Pair:
         for step in story.split(";"):
@@ -80,7 +108,9 @@ class Pair:
             place.unlink(missing_ok=True)
             if text:
                 place.parent.mkdir(parents=True, exist_ok=True)
-                place.symlink_to(text) if sign == "->" else place.write_text(text)
+                place.symlink_to(text) if sign == "->" else place.write_text(
+                    text.replace("\\n", "\n")
+                )
                 os.utime(place, (next(self._seconds),) * 2, follow_symlinks=False)
 
     def you(self, *changes: str) -> None:
@@ -99,11 +129,15 @@ class Pair:
     def away(self) -> None:
         self.is_away = True
 
+    def back(self) -> None:
+        self.is_away = False
+
     def _ask(self, files):
         return {} if self.is_away else Comparison(self._folder, go_on).answers(files)
 
     def _send(self, source):
         prepared = prepare(source)
+        self.read.append(source.written)
         packed, times = prepared.packed, prepared.times
         self._chunks |= {it: packed.read(it) for entry in packed.entries for it in entry.chunks}
         self._sets[packed.summary.digest] = (
@@ -112,35 +146,59 @@ class Pair:
         return packed.summary.digest
 
     def lost(self, *flags: str):
-        """Flags are paths to send, or the runs whose artifacts are copied."""
-        files = [{"job": flag} if flag in self._jobs else flag for flag in flags]
+        """Flags are answers, paths to send, or the runs whose artifacts are copied."""
+        use = {f.partition(":")[2]: f.partition(":")[0] for f in flags if f.startswith(SIDES)}
+        given = {path and str(self.mine / path): side for path, side in use.items()}
+        paths = [flag for flag in flags if not flag.startswith(SIDES)]
+        files = [{"job": flag} if flag in self._jobs else flag for flag in paths]
         job = {"type": "command", "files": [".", *files], "workspace": {"id": ID}}
-        cluster = Cluster(self._ask, lambda job_id, _: job_id in self._jobs, self.is_idle)
-        earlier, self.notices = EarlierJobs(lambda _: ["out"]), []
+        cluster = Cluster(self._ask, not self._queue, self._sets.__contains__, go_on)
+        earlier, self.notices, self.read = EarlierJobs(lambda _: ["out"]), [], []
+        run, self.refusal = Run(cluster, Answers(given, self.prompt)), ""
         with collecting_facts() as self.facts, reporting_to(self.notices.append):
-            local = LocalWorkspace(self.mine)
-            delivery = with_workspace_sets(job, self.mine, self._send, earlier, local, cluster)
-        self.notices += [unreceived_notice(delivery.unreceived)] if delivery.unreceived else []
-        self.discarded = [str(path.relative_to(self.mine)) for path in delivery.discarded]
-        return delivery.job
+            try:
+                local = LocalWorkspace(self.mine)
+                return with_workspace_sets(job, self.mine, self._send, earlier, local, run)
+            except Unanswered as error:
+                self.refusal = error.message
+                return None
+
+    def queue(self, *flags: str) -> None:
+        if spec := self.lost(*flags):
+            self._queue.append(spec)
 
     def run(self, *flags: str) -> None:
-        spec, job_id = self.lost(*flags), f"r{len(self._jobs) + 1}"
+        if spec := self.lost(*flags):
+            self._start(spec)
+
+    def turn(self) -> None:
+        self.notices, self.facts, self.refusal = [], [], ""
+        self._start(self._queue.pop(0))
+
+    def _start(self, spec) -> None:
+        job_id, folder = f"r{len(self._jobs) + 1}", workspace_folder(ID)
+        sources = [FileSource(**entry) for entry in spec["files"]]
+        changes = LocalChanges()
+        if sources[-1].target == LOCAL_STATE:
+            changes = read_changes(self._sets[sources.pop().set], self._chunks.get)
+        changes = replace(changes, folders=own_folders(changes, sources))
+        self.spared = self._store.received_folders(folder, changes.folders)
         parts, copies = [], []
-        for entry in spec["files"]:
-            if "job" in entry:
-                copies = self._jobs[entry["job"]]["artifacts"].entries
-            entries = copies if "job" in entry else self._sets[entry["set"]]
-            parts.append((FileSource(target=entry.get("target", "")), entries))
-        entries, changes = take_changes(lay_out(parts), self._chunks.get)
-        copied = {entry.path for entry in copies}
-        visit = Visit(str(self.theirs), False, changes=changes, copies=copied)
+        for source in (source for source in sources if source.target not in self.spared):
+            if source.job:
+                copies = self._jobs[source.job]["artifacts"].entries
+            parts.append((source, copies if source.job else self._sets[source.set]))
+        visit = Visit(str(self.theirs), False, copies={entry.path for entry in copies})
         stored = JobSpec(name="j", type="command")
-        sending = Sending(job_id, stored, entries, is_mounted=False, visit=visit)
-        self._store.send(workspace_folder(ID), sending, self._chunks.get, go_on, go_on)
-        self.notices += self._store.notices(workspace_folder(ID), job_id)
-        spec |= {"artifacts": {"paths": ["out"]}}
-        self._jobs[job_id] = {"id": job_id, "spec": spec}
+        more = {"changes": changes, "spared": self.spared}
+        sending = Sending(job_id, stored, lay_out(parts), is_mounted=False, visit=visit, **more)
+        try:
+            self._store.send(folder, sending, self._chunks.get, go_on, go_on)
+        except Conflict as error:
+            self.refusal = f"at its turn: {error.message}"
+            return
+        self.notices += self._store.notices(folder, job_id)
+        self._jobs[job_id] = {"id": job_id, "spec": spec | {"artifacts": {"paths": ["out"]}}}
 
     def get(self, job_id: str, *words: str) -> None:
         """`--force` overwrites, and `--part` means that the set lacks some artifacts."""
@@ -166,16 +224,20 @@ class Pair:
                 received=received,
                 overwrite="--force" in words,
                 renew=True,
-                workspace=WorkspaceDownload.of(
-                    self.mine, job, sent, is_complete="--part" not in words
-                ),
+                workspace=WorkspaceDownload.of(received, job, sent),
                 success=None if "--part" in words else success,
             )
             self.done = write_replanning(planned, None, 1, self.notices.append)
-        self.choose(planned.downloads(), job_id)
+            whole = ["out"] if paths in ([], ["out"]) else []
+            note_download(self._call, received, job, [planned], whole, is_current=False)
 
-    def choose(self, entries: list[FileEntry], job_id: str, inside: str = "") -> None:
-        choose(LocalWorkspace(self.mine), PurePath(inside), entries, job_id, self._ask)
+    def _call(self, operation):
+        if not operation.request.body:
+            return {"last_job": max(self._jobs)}
+        files = msgspec.json.decode(operation.request.body, type=dict[str, list[AskedFile]])[
+            "files"
+        ]
+        return msgspec.to_builtins({"files": self._ask(files)})
 
     @property
     def said(self) -> str:

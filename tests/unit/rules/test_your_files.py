@@ -21,6 +21,7 @@ import yaml
 
 from actors.core.files.listing import digest_of, read_listing
 from actors.core.spec.job_types import JOB_TYPES
+from actors.errors import Conflict
 from actors.limits import SPEC_BYTES
 from actors.model.codec import SCHEMA
 from jobd.client import Client
@@ -421,15 +422,44 @@ def test_a_narrow_token_starts_work_without_a_comparison(desk, monkeypatch):
 
 
 @pytest.mark.parametrize("flags", ["--resumable --send .", "--workspace ."])
-@pytest.mark.parametrize("command", ["retry", "retry --resume", "run -d --resume"])
-def test_a_plain_job_is_repeated_with_its_own_files(desk, flags, command):
+def test_a_plain_job_is_repeated_with_its_own_files(desk, flags):
     job = desk.fail(desk.ok("run", "-d", *flags.split(), "true"))
-    assert_warning(ran := desk.ok(*command.split(), job), False)
+    assert_warning(ran := desk.ok("retry", job), False)
     job = desk.fail(ran)
     desk.edit()
-    assert_warning(ran := desk.ok(*command.split(), job), True)
+    assert_warning(ran := desk.ok("retry", job), True)
     assert desk.version_of(ran) == OLD and "PATH" not in ran.err
-    assert_warning(desk.ok("run", "-d", "--resume", desk.fail(ran), "--send", "."), False)
+
+
+@pytest.mark.parametrize("flags", ["--resumable --send .", "--workspace ."])
+@pytest.mark.parametrize("command", ["retry --resume", "run -d --resume"])
+def test_a_resume_asks_before_it_runs_the_old_files(desk, flags, command):
+    job = desk.fail(desk.ok("run", "-d", *flags.split(), "true"))
+    job = desk.fail(desk.ok(*command.split(), job))
+    desk.edit()
+    said = desk.jobctl(*command.split(), job, code=76).err
+    assert "changed main.py" in said and "--use mine" in said and "--use theirs" in said
+    assert_warning(ran := desk.ok(*command.split(), job, "--use", "theirs"), False)
+    assert desk.version_of(ran) == OLD
+    assert_warning(ran := desk.ok(*command.split(), desk.fail(ran), "--use", "mine"), False)
+    assert desk.version_of(ran) != OLD
+
+
+def test_the_library_asks_too_unless_the_spec_ignores_that(desk):
+    def resume(ignored, **use):
+        (desk.project / "main.py").write_text(OLD)
+        spec = {"name": "j", "ignore": ignored, "checkpoint": {"folder": True}}
+        job = client.submit(spec | FILES["folder"][1])
+        desk.served.do(lambda: desk.served.node.run(job.id, code=1))
+        desk.edit()
+        resumed = client.retry(job, resume=True, **use)
+        client.cancel(resumed)
+        return client.job(resumed).spec["files"][0] == client.job(job).spec["files"][0]
+
+    with desk.client() as client:
+        with pytest.raises(Conflict, match=r"changed main\.py"):
+            resume([])
+        assert resume(["edited_files"]) and resume([], use="theirs") and not resume([], use="mine")
 
 
 def test_the_library_warns_of_a_retry_unless_the_spec_ignores_that(desk, caplog):

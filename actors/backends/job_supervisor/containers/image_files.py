@@ -23,12 +23,12 @@ from actors.backends.job_files.sent_files import (
     SentFiles,
     Stamp,
     commit,
-    folders_above,
     read_sent,
     remove_entry,
     stamp_at,
 )
 from actors.backends.job_supervisor.containers.engine import ImageFolder
+from actors.core.files.nesting import folders_of
 from actors.core.files.work_port import Check
 from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice
@@ -53,7 +53,7 @@ def update_from_image(
     earlier = sent.image or ImageFiles("", directory)
     new = source.stamps(check)
     changed = _changed_paths(earlier, new)
-    touched_folders = {*changed, *folders_above(changed)}
+    touched_folders = {*changed, *folders_of(changed)}
     unlock(top, lambda: source, check, touched_folders.__contains__)
 
     replaceable = [path for path in changed if _is_replaceable(top, path, sent, earlier, new)]
@@ -118,7 +118,7 @@ def _with_room(top: Path, paths: Iterable[str], new: Mapping[str, Stamp]) -> set
     for path in paths:
         if path not in new or stamp_at(top, path) is not None:
             continue
-        above = {folder: stamp_at(top, folder) for folder in folders_above([path]) & new.keys()}
+        above = {folder: stamp_at(top, folder) for folder in folders_of([path]) & new.keys()}
         if set(above.values()) <= {None, FOLDER}:
             free.add(path)
             free.update(folder for folder, there in above.items() if there is None)

@@ -9,11 +9,11 @@ from actors.model.notice import Notice
 
 
 def replaced_notice(paths: Sequence[str], place: str) -> Notice:
-    """Return the notice about written files that sent files have replaced."""
+    """Return the notice about the files that a lasting folder has given up for yours."""
     return Notice(
         "workspace_files_replaced",
-        f"your files have replaced {named_paths(paths)}, which a job had written in the "
-        f"workspace; that version is now in {place} there",
+        f"your changes have replaced {named_paths(paths)} on the node, where the earlier version "
+        f"is now in {place}",
         f"to get it, run a job with `--get {place}`",
     )
 

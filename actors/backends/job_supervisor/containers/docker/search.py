@@ -18,7 +18,7 @@ from docker.api.client import APIClient
 from docker.errors import NotFound
 from requests.exceptions import HTTPError
 
-from actors.backends.job_files.sent_files import Stamp, folders_above
+from actors.backends.job_files.sent_files import Stamp
 from actors.backends.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
     PIECE_BYTES,
@@ -33,6 +33,7 @@ from actors.backends.job_supervisor.containers.docker.files import (
 from actors.backends.job_supervisor.containers.engine import Search, Written
 from actors.backends.job_supervisor.containers.images import time_ms
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
+from actors.core.files.nesting import folders_of
 from actors.core.files.patterns import names_of
 from actors.folders.archives import TAR_END
 from actors.folders.tar_reader import TarReader
@@ -104,7 +105,7 @@ class Matches:
     def pieces(self) -> Generator[bytes, None, None]:
         """Yield the archive. The container is locked until the generator ends or is closed."""
         for root in self.roots:
-            if self._has_folders_above(root):
+            if self._has_folders_of(root):
                 yield from self._matches_at(root)
         if self._links:
             yield from self._link_targets()
@@ -114,7 +115,7 @@ class Matches:
         """Yield the absolute path and the size of each written match, under the same lock."""
         written = self._only
         assert written is not None, "the search is for written files"
-        for root in filter(self._has_folders_above, self.roots):
+        for root in filter(self._has_folders_of, self.roots):
             with self._members(root) as members:
                 for member, _ in members:
                     if self._is_match(member.name) and self._is_written(member, written):
@@ -147,7 +148,7 @@ class Matches:
         """Return a few paths that contain all written matches."""
         paths = {*map(_requestable, self._changed), *self._roots_in_volumes(written)}
         avoided = (self._relative(e) for e in written.avoided if is_within(e, [self._base]))
-        holders = {folder for path in avoided if path for folder in ("", *folders_above([path]))}
+        holders = {folder for path in avoided if path for folder in ("", *folders_of([path]))}
         by_top = _grouped(paths, "")
         most = _MANY_ROOTS if holders else _FEW_ROOTS
         if "" in paths or (len(by_top) > most and self._base != "/"):
@@ -219,7 +220,7 @@ class Matches:
             member.linkname = self._absolute(target)  # Docker can't unpack a link that climbs out
         if self._search.into:
             member.name = f"{self._search.into}/{member.name}"
-            for folder in sorted(folders_above([member.name]) - self._folders):
+            for folder in sorted(folders_of([member.name]) - self._folders):
                 self._folders.add(folder)
                 yield open_folder(folder, self._started_s * 10**9)
         yield from member_pieces(member, source)
@@ -230,7 +231,7 @@ class Matches:
         for link, target in self._links.items():
             names.setdefault(target, []).append(link)
         root = "" if self.roots == [""] else posixpath.commonpath(list(names))
-        while not self._has_folders_above(root):
+        while not self._has_folders_of(root):
             root = posixpath.dirname(root)
         with self._members(root) as members:
             for member, source in members:
@@ -241,7 +242,7 @@ class Matches:
                         other.type, other.linkname = tarfile.LNKTYPE, member.name
                         yield from member_pieces(other, source)
 
-    def _has_folders_above(self, root: str) -> bool:
+    def _has_folders_of(self, root: str) -> bool:
         names = root.split("/")
         for count in range(1, len(names)):
             found = stat_of(self._client, self._container, self._absolute("/".join(names[:count])))

@@ -1,0 +1,339 @@
+"""Bring a job's files into its lasting folder, by the rules of `core/files/workspace_update.py`.
+
+That folder is a workspace, or the folder of a resumable job. The stamps of the arriving files are
+recorded before any file moves, so an update can be repeated after a crash, even by another job. No
+step follows a link, and only the paths that have ever been sent are looked at, however many files
+the jobs have written.
+"""
+
+from __future__ import annotations
+
+import os
+import tempfile
+import time
+from collections.abc import Collection, Iterator, Sequence
+from functools import cache, partial
+from pathlib import Path, PurePosixPath
+from typing import Final
+
+from msgspec.structs import replace
+
+from actors import limits
+from actors.backends.directories.workspace_comparison import Comparison, stamp_text
+from actors.backends.job_files.sent_files import (
+    FOLDER,
+    ImageFiles,
+    SentFiles,
+    Stamp,
+    commit,
+    is_same,
+    move_in,
+    remove_entry,
+    stamp_at,
+    stamp_of,
+    stamps_in,
+)
+from actors.backends.job_supervisor.work_files import file_clock_ns
+from actors.core.files.listing import FileEntry
+from actors.core.files.nesting import is_inside
+from actors.core.files.sending import Sending
+from actors.core.files.times import SECOND_NS, in_later_second
+from actors.core.files.work_port import FILES, Check
+from actors.core.files.workspace_conflicts import late_conflict
+from actors.core.files.workspace_update import MOUNT, REPLACED, LocalChanges, replaces
+from actors.core.job.files.leftovers import unreplaced_notice
+from actors.core.job.files.workspace_notices import missing_notice, moved_notice, replaced_notice
+from actors.model.notice import Notice
+from actors.model.workspace_files import AskedFile, There
+
+_WAIT_S: Final = 1.2  # at most, even if the clock jumps
+
+
+class FolderUpdate:
+    """One update of the working directory in `folder`, which had received the files `before`."""
+
+    def __init__(self, folder: Path, before: SentFiles, sending: Sending, check: Check) -> None:
+        self._folder, self._top, self._before = folder, folder / FILES, before
+        self._sending, self._visit, self._check = sending, sending.visit, check
+        self._changes = sending.changes or LocalChanges()
+        self._received = dict(before.files)
+        self._new: dict[str, Stamp] = {}
+        self._unchanged: set[str] = set()  # the job's files that the folder has received already
+        self._aside: Path | None = None
+        self._replaced: list[str] = []
+        self._unreplaced: list[str] = []
+        self._missing: list[str] = []
+        self._seen: Collection[str] = ()  # you have downloaded the written files at these paths
+        self._settle_interrupted()
+        self._given_up = {
+            path for path, id_ in self._changes.given_up.items() if self._is_news(path, id_)
+        }
+        self._forget_inside(self._given_up | set(filter(self._is_absent, self._changes.named)))
+
+    def needed(self, entries: Sequence[FileEntry]) -> list[FileEntry]:
+        """Return the entries that `run` needs on the disk. The folder has received the others."""
+        copies = self._visit.copies if self._visit else ()
+        for entry in entries:
+            if entry.kind == "directory" or entry.path in copies:
+                continue
+            received = self._received.get(entry.path)
+            if received and received.version == self._sending.version_of(entry.path):
+                self._unchanged.add(entry.path)
+        return [entry for entry in entries if entry.path not in self._unchanged]
+
+    def run(self, arrived: Path) -> None:
+        """Move files in from a directory. Raises Conflict before any change, and OSError."""
+        self._new = dict(stamps_in(arrived, self._sending.version_of, self._check))
+        moving = [path for path in sorted(self._new) if self._must_move(arrived, path)]
+        moving = self._without_conflicts(moving)
+        going = self._going()
+        self._outdate_replaced(arrived, moving)
+        begun = self._begun(moving, going)
+        commit(self._folder, begun)
+        for path in sorted(self._given_up):
+            self._make_room(path)
+        for path in going:
+            self._delete(path)
+        for path in moving:
+            self._move(arrived, path)
+        for path in moving:
+            if self._new[path] == FOLDER:  # or `make` would take it for an up-to-date target
+                time_ns = (arrived / path).lstat().st_mtime_ns
+                os.utime(self._top / path, ns=(time_ns, time_ns), follow_symlinks=False)
+        commit(self._folder, self._done(begun))
+
+    # -- deciding
+
+    def _settle_interrupted(self) -> None:
+        """Note the files that an interrupted update has moved in or removed."""
+        for path in self._before.arriving:
+            if (there := stamp_at(self._top, path)) is None:
+                self._received.pop(path, None)
+            elif as_sent := self._before.find(path, there):
+                self._received[path] = as_sent
+
+    def _is_news(self, path: str, id_: str) -> bool:
+        """Each run repeats an answer or a download, but only the first to start acts on it."""
+        return id_ > self._before.settled.get(path, "")  # ids sort by time
+
+    def _is_absent(self, path: str) -> bool:
+        return stamp_at(self._top, path) is None
+
+    def _forget_inside(self, tops: Collection[str]) -> None:
+        for path in list(filter(partial(is_inside, tops), self._received)) if tops else ():
+            del self._received[path]
+
+    def _is_as_received(self, path: str, there: Stamp) -> bool:
+        """Return whether a file has come from you or from an image, and not from a job."""
+        of_image = self._before.image.files.get(path) if self._before.image else None
+        return any(it and it[:2] == there[:2] for it in (self._received.get(path), of_image))
+
+    def _must_move(self, arrived: Path, path: str) -> bool:
+        """Decide about a sent entry. An entry that stays behind counts as received at once."""
+        self._check()
+        if is_inside(self._given_up, path):
+            return True
+        new, there, received = self._new[path], stamp_at(self._top, path), self._received.get(path)
+        if new == FOLDER:
+            if there == FOLDER:
+                self._received[path] = FOLDER
+            return there != FOLDER and received != FOLDER
+        if self._visit and path in self._visit.copies:
+            return there is None or not is_same(arrived / path, self._top / path)
+        version = received.version if received else None
+        if there is None or self._is_as_received(path, there):
+            return replaces("sent", version, new.version, is_download=False)
+        is_download = path in self._changes.downloads
+        is_edit = replaces("written", version, new.version, is_download=is_download)
+        if is_edit and not is_same(arrived / path, self._top / path):
+            if not self._sending.hides_downloads:
+                return True
+            self._unreplaced.append(path)
+        self._received[path] = new
+        return False
+
+    def _without_conflicts(self, moving: Sequence[str]) -> list[str]:
+        """Check the downloads that the client had to leave open. Raises Conflict."""
+        changes, wanted = self._changes, set(moving)
+        bases = [base for base in changes.bases if base.path in wanted]
+        both_changed = self._differing(bases, "written")
+        self._seen = {base.path for base in bases} - both_changed
+        yielding = both_changed & changes.yielding
+        outdated = self._differing(self._older_downloads(), "written", "sent")
+        if conflicts := (both_changed - yielding) | outdated:
+            raise late_conflict(conflicts)
+        self._received |= {path: self._new[path] for path in yielding}
+        return [path for path in moving if path not in yielding]
+
+    def _older_downloads(self) -> list[AskedFile]:
+        """Return the unchecked downloads, except for those that merely lag behind a later run."""
+        files = []
+        for download in self._changes.unchecked:
+            path = download.file.path
+            if not self._is_news(path, download.id) or path in self._new:
+                continue
+            if download.stamp in ("", stamp_text(stamp_at(self._top, path))):
+                files.append(download.file)
+        return files
+
+    def _differing(self, downloads: Sequence[AskedFile], *origins: There) -> set[str]:
+        """Return the paths that keep a file of such an origin, which isn't your download."""
+        downloads = [file for file in downloads if not is_inside(self._given_up, file.path)]
+        if not downloads:
+            return set()
+        comparison = Comparison(self._folder, self._check)
+        held = comparison.answers(downloads)
+        comparison.remember()
+        there = (path for path, answer in held.items() if answer.there in origins)
+        return {path for path in there if held[path].differs is not False}
+
+    def _going(self) -> list[str]:
+        """Return the received paths that are no longer wanted, innermost first."""
+        unsent = self._received.keys() - self._new.keys() - self._unchanged
+        if self._visit is not None:  # a run doesn't send all that belongs in its workspace
+            mounts = {path for path, stamp in self._new.items() if _is_mount(stamp)}
+            unsent = {
+                path
+                for path in unsent
+                if path in self._changes.gone
+                or _is_mount(self._received[path])
+                or is_inside(mounts, path)
+            }
+        return sorted(unsent, reverse=True)
+
+    def _outdate_replaced(self, arrived: Path, moving: Sequence[str]) -> None:
+        """Give the arriving files a later second than those they replace, and wait for it."""
+        # A dataset's files are shared with other jobs.
+        own = [path for path in moving if not self._sending.is_mount(path)]
+        files = [path for path in own if self._new[path] != FOLDER]
+        earlier = [*map(self._received.get, files), *(stamp_at(self._top, path) for path in files)]
+        times = in_later_second(
+            {path: self._new[path].modified_ns for path in files},
+            (stamp.modified_ns for stamp in earlier if stamp),
+            time.time_ns(),
+        )
+        for path, time_ns in times.items():
+            os.utime(place := arrived / path, ns=(time_ns, time_ns), follow_symlinks=False)
+            self._new[path] = stamp_of(place.lstat(), self._new[path].version)
+        if times:  # or the job's first files would look older than its sources
+            time.sleep(min(max(max(times.values()) - file_clock_ns(), 0) / SECOND_NS, _WAIT_S))
+
+    # -- changing the files
+
+    def _delete(self, path: str) -> None:
+        self._check()
+        there = stamp_at(self._top, path)
+        if there is not None and self._is_as_received(path, there):
+            remove_entry(self._top / path, is_a_folder=there == FOLDER)
+        elif path in self._changes.gone and self._received[path] != FOLDER and there != FOLDER:
+            self._make_room(path)  # your deletion wins, as your edit would
+        del self._received[path]
+
+    def _move(self, arrived: Path, path: str) -> None:
+        self._check()
+        for above in map(str, reversed(PurePosixPath(path).parents[:-1])):
+            if stamp_at(self._top, above) != FOLDER:
+                self._make_room(above)
+        if stamp_at(self._top, path) != FOLDER or self._new[path] != FOLDER:
+            self._make_room(path)
+        move_in(arrived, self._top, path)
+        if not (self._visit and path in self._visit.copies):
+            self._received[path] = self._new[path]
+
+    def _make_room(self, path: str) -> None:
+        """Delete a file that was merely sent, and set aside anything else."""
+        if (there := stamp_at(self._top, path)) is None:
+            return
+        if there != FOLDER and self._is_as_received(path, there):
+            (self._top / path).unlink()
+        elif there == FOLDER and not any((self._top / path).iterdir()):
+            (self._top / path).rmdir()
+        else:
+            target = self._aside_folder() / path
+            target.parent.mkdir(parents=True, exist_ok=True)
+            (self._top / path).rename(target)
+            self._replaced.append(path)
+
+    def _aside_folder(self) -> Path:
+        if self._aside is None:
+            top = self._top / REPLACED
+            if stamp_at(self._top, REPLACED) not in (None, FOLDER):  # a link could lead anywhere
+                top.rename(top.with_name(f"{REPLACED}-{os.urandom(4).hex()}"))
+            top.mkdir(exist_ok=True)
+            self._aside = Path(tempfile.mkdtemp(prefix=f"{self._sending.job_id}-", dir=top))
+        return self._aside
+
+    # -- recording
+
+    def _begun(self, moving: Sequence[str], going: Sequence[str]) -> SentFiles:
+        copies = self._visit.copies if self._visit else ()
+        arriving = {path: [self._new[path]] for path in moving if path not in copies}
+        return replace(
+            self._before,
+            files=dict(self._received),
+            arriving=arriving | {path: [] for path in going},
+            sources="",
+            image=_uncovered(self._before.image, going),
+            was_isolated=self._before.was_isolated or bool(self._visit and self._visit.is_isolated),
+            folders={},
+        )
+
+    def _done(self, begun: SentFiles) -> SentFiles:
+        changes, spared = self._changes, self._sending.spared
+        self._missing = self._find_missing()
+        settled = {each.file.path: each.id for each in changes.unchecked} | changes.given_up
+        settled = {path: id_ for path, id_ in settled.items() if self._is_news(path, id_)}
+        return replace(
+            begun,
+            files=self._received,
+            arriving={},
+            sources=self._sending.sources,
+            job_id=self._sending.job_id,
+            path=self._visit.path if self._visit else "",
+            missing=(*filter(partial(is_inside, spared), self._before.missing), *self._missing),
+            notices=tuple(self._notices()),
+            folders=changes.folders,
+            settled=dict([*begun.settled.items(), *settled.items()][-limits.FILE_SET_ENTRIES :]),
+        )
+
+    def _find_missing(self) -> list[str]:
+        """Return the files that you still send, although they were deleted in the workspace."""
+
+        @cache
+        def names_in(folder: str) -> Collection[str]:
+            self._check()
+            is_there = not folder or stamp_at(self._top, folder) == FOLDER
+            return set(os.listdir(self._top / folder)) if is_there else ()  # noqa: PTH208 - only the names
+
+        def is_missing(path: str) -> bool:
+            folder, _, name = path.rpartition("/")
+            return name not in names_in(folder)
+
+        return sorted(filter(is_missing, self._unchanged)) if self._visit else []
+
+    def _notices(self) -> Iterator[Notice]:
+        before, visit = self._before, self._visit
+        if before.job_id == self._sending.job_id:  # of its earlier attempts
+            yield from before.notices
+        if visit is not None:
+            yield from visit.notices
+            if before.path not in ("", visit.path):
+                yield moved_notice(before.path, visit.path)
+        if self._aside and (unseen := [path for path in self._replaced if path not in self._seen]):
+            yield replaced_notice(unseen, f"{REPLACED}/{self._aside.name}")
+        if self._unreplaced:
+            yield unreplaced_notice(self._unreplaced)
+        if newly_missing := set(self._missing).difference(before.missing):
+            yield missing_notice(sorted(newly_missing))
+
+
+def _is_mount(stamp: Stamp) -> bool:
+    return stamp.version.startswith(MOUNT)
+
+
+def _uncovered(image: ImageFiles | None, going: Collection[str]) -> ImageFiles | None:
+    """Let the next container restore its image's version of each file that is no longer sent."""
+    if image is None or not (dropped := image.files.keys() & going):
+        return image
+    files = {path: stamp for path, stamp in image.files.items() if path not in dropped}
+    return replace(image, id="", files=files)

@@ -1,0 +1,62 @@
+"""The paths that belong to a project because you have sent or downloaded them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from functools import partial
+from itertools import filterfalse
+
+import msgspec
+
+from actors import limits
+from actors.core.files.nesting import is_inside
+
+
+class NamedPath(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A file or folder that you have sent by its name, or a sent folder that Git now ignores."""
+
+    source: bytes = b""  # its real path, unless that is its place in the project's folder
+    is_whole: bool = True  # patterns from outside, such as `*.pt`, leave out none of its files
+    fingerprint: str = ""  # of its files, when they were last sent
+    key: str = ""  # the fingerprint and all else from which `set` follows
+    set: str = ""
+
+
+class Belongings(msgspec.Struct):
+    """All paths are those in the workspace."""
+
+    files: list[str] = []  # those of the project itself, as the last run has sent them
+    ignored: list[str] = []  # the other paths that runs have sent
+    named: dict[str, NamedPath] = {}
+    downloaded: list[str] = []  # whole folders
+    strangers: list[str] = []  # paths in those folders that are neither downloads nor additions
+    # Each run repeats these deletions, because the run that brought them may never have started.
+    gone: list[str] = []
+    given_up: dict[str, str] = {}  # the id of each answer, until a run has acted on it
+
+    def doubt_deletions(self) -> None:
+        """Let the next run ask before it deletes any file, as it does for an ignored file."""
+        self.files, self.ignored = [], [*self.ignored, *self.files]
+
+    def forget(self, tops: Collection[str]) -> None:
+        """Stop counting some paths, and all below them."""
+        if not tops:
+            return
+        is_forgotten = partial(is_inside, set(tops))
+        self.files = list(filterfalse(is_forgotten, self.files))
+        self.ignored = list(filterfalse(is_forgotten, self.ignored))
+        self.downloaded = list(filterfalse(is_forgotten, self.downloaded))
+        self.named = {path: it for path, it in self.named.items() if not is_forgotten(path)}
+
+    def delete(self, paths: Collection[str]) -> None:
+        """Let runs delete sent paths, unless a job has written them."""
+        self.forget(paths)
+        self.gone = [*self.gone, *paths][-limits.FILE_SET_ENTRIES :]
+
+    def note_sent(self, files: Collection[str], others: Collection[str]) -> None:
+        """Note the paths that a run sends as the project's own `files`, and its other paths."""
+        earlier = dict.fromkeys((*self.ignored, *self.files, *others))
+        self.ignored = [path for path in earlier if path not in files]
+        self.ignored = self.ignored[-2 * limits.FILE_SET_ENTRIES :]
+        self.files = list(files)
+        self.gone = [path for path in self.gone if path not in files and path not in others]
