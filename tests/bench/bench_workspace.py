@@ -1,11 +1,12 @@
 """From an edit to the first line of output, in a full and in an empty workspace.
 
-    scripts/bench workspace [--gib N] [--files N] [--rounds N] [--downloaded]
+    scripts/bench workspace [--gib N] [--files N] [--rounds N] [--downloaded | --sent]
 
 Two copies of a project with 100 files take turns on one node, in a changing order. In the workspace
 of one, an earlier run has left ten checkpoints and many small files. With `--downloaded`, these are
-artifacts of every run, so the project's own folder has them too. That folder then takes turns with
-`rsync` and `ssh`, as in `scripts/bench edit`, which needs root.
+artifacts of every run, so the project's own folder has them too. With `--sent`, they are ignored data
+that the first run has sent. In both cases, that folder takes turns with `rsync` and `ssh`, as in
+`scripts/bench edit`, which needs root.
 """
 
 from __future__ import annotations
@@ -58,6 +59,13 @@ class Workspace:
         script = f"{shlex.join(writing)} && python train.py"
         self._project.edit_and_run(shlex.join([*self._run, "sh", "-c", script]))
 
+    def send(self, files: int) -> None:
+        """Write small files into the project's ignored folder, and send them once."""
+        writing = [sys.executable, "-c", _EARLIER_RUN, str(files), "0"]
+        subprocess.run(writing, cwd=self._project.folder, check=True)
+        line = [*self._run[:-1], "--send", "runs", "--", "python", "train.py"]
+        self._project.edit_and_run(shlex.join(line))
+
     def compare_with_ssh(self, report: Report, place: Path, rounds: int) -> None:
         """Let rsync keep a copy of the whole folder up to date, with its downloads."""
         with by_ssh(place) as line:
@@ -104,14 +112,19 @@ def main() -> None:
     parser.add_argument("--gib", type=float, default=10)
     parser.add_argument("--files", type=int, default=50_000)
     parser.add_argument("--rounds", type=int, default=41)
-    parser.add_argument("--downloaded", action="store_true")
+    kind = parser.add_mutually_exclusive_group()
+    kind.add_argument("--downloaded", action="store_true")
+    kind.add_argument("--sent", action="store_true")
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, running(Path(folder, "data")) as node:
         place = Path(folder)
         report = Report("workspace", place)
         full = Workspace(place / "full", node, *(["--get", "runs/"] if asked.downloaded else []))
-        full.fill(asked.files, asked.gib)
-        if asked.downloaded:
+        if asked.sent:
+            full.send(asked.files)
+        else:
+            full.fill(asked.files, asked.gib)
+        if asked.downloaded or asked.sent:
             full.compare_with_ssh(report, place, asked.rounds)
         else:
             _compare(report, Workspace(place / "empty", node), full, asked.rounds)

@@ -57,7 +57,7 @@ class Sending:
         may_link: bool = False,
     ) -> None:
         self.changes, self.spared = changes, spared
-        # The previous release's clients don't say which of a resume's files are old downloads.
+        # Without a list, as from a pipeline, any of a resume's files may be an old download.
         self.hides_downloads = visit is None and changes is None
         self.may_link = may_link
         self.visit = visit

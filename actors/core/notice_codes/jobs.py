@@ -65,8 +65,8 @@ CODES: Final[dict[str, str]] = {
         "it."
     ),
     "unreplaced_files": (
-        "A resume without a client's list of changes, as from 0.9.0, brought files that the job "
-        "had written too. The job's versions stayed."
+        "The resume of a pipeline, or one through the HTTP API, brought files that the job had "
+        "written too. The job's versions stayed."
     ),
     "unsaved_interruptions": (
         "The job keeps being interrupted before it saves, so it makes no progress."

@@ -140,7 +140,7 @@ def test_a_written_file_that_comes_back_unchanged_is_not_named_and_stays_the_job
         (LocalChanges(downloads=frozenset({"config"})), b"job", []),
         (None, b"job", ["unreplaced_files"]),
     ],
-    ids=["an edit", "a download", "a client of 0.9.0"],
+    ids=["an edit", "a download", "an unknown file"],
 )
 def test_a_file_that_the_job_has_written_meets(tmp_path, changes, kept, codes):
     (folder := Folder(tmp_path)).send({"config": b"1"})
