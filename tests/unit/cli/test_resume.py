@@ -249,7 +249,9 @@ def test_a_resume_asks_about_no_edit_that_it_sends(run):
     run("--resume j --send t.py")
 
 
-@pytest.mark.parametrize("sending", ["--send . ls", "--project . make", "-t python t.py"])
+@pytest.mark.parametrize(
+    "sending", ["--send . ls", "--project . make", "--send t.py -t python t.py"]
+)
 def test_your_version_of_a_resume_is_the_whole_command(run, sending):
     Path("requirements.txt").touch()
     run(f"--name j --resumable {sending}")
