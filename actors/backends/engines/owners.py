@@ -12,7 +12,6 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
-from actors.core.files.patterns import Patterns
 from actors.core.files.saved_state import CHECKPOINT
 from actors.core.files.work_port import FILES, Check
 from actors.folders.packing import Found, Skipped, is_folder, walk
@@ -48,7 +47,7 @@ def take_back(folder: Path, by_engine: ChangeAccess, check: Check) -> None:
             return Access(uid, gid, 0o700)
         return now if now.uid == uid else Access(uid, gid, now.mode)
 
-    _change(folder, lambda *_: True, wanted, by_engine, check)
+    _change(folder, lambda _: True, wanted, by_engine, check)
 
 
 def open_to_all(folder: Path, by_engine: ChangeAccess, check: Check) -> None:
@@ -59,16 +58,20 @@ def open_to_all(folder: Path, by_engine: ChangeAccess, check: Check) -> None:
             return now
         return now._replace(mode=now.mode | (0o777 if now.mode & stat.S_IXUSR else 0o666))
 
-    _change(folder, lambda *_: True, wanted, by_engine, check)
+    _change(folder, lambda _: True, wanted, by_engine, check)
 
 
-def open_to_node(folder: Path, patterns: Patterns, by_engine: ChangeAccess, check: Check) -> bool:
-    """Let the node read the matches in a working directory. Return whether any was private."""
+def open_to_node(
+    folder: Path, is_wanted: Callable[[str], bool], by_engine: ChangeAccess, check: Check
+) -> bool:
+    """Let the node read some paths in a working directory. Return whether any was private.
 
-    def is_searched(path: str, is_a_folder: bool) -> bool:
+    `is_wanted` must accept the folders that lead to those paths too.
+    """
+
+    def is_searched(path: str) -> bool:
         top, _, inner = path.partition("/")
-        matches = patterns.may_cover_inside if is_a_folder else patterns.covers
-        return top == FILES and (not inner or matches(inner))
+        return top == FILES and (not inner or is_wanted(inner))
 
     def wanted(found: Found, now: Access) -> Access:
         needed = os.R_OK | os.X_OK * is_folder(found.stat)
@@ -81,16 +84,16 @@ def open_to_node(folder: Path, patterns: Patterns, by_engine: ChangeAccess, chec
 
 def _change(
     folder: Path,
-    is_searched: Callable[[str, bool], bool],
+    is_searched: Callable[[str], bool],
     wanted: Callable[[Found, Access], Access],
     by_engine: ChangeAccess,
     check: Check,
 ) -> bool:
     """Return whether anything had to change."""
 
-    def keep(path: str, is_a_folder: bool) -> bool:
+    def keep(path: str, _is_a_folder: bool) -> bool:
         check()
-        return path.partition("/")[0] in (FILES, CHECKPOINT) and is_searched(path, is_a_folder)
+        return path.partition("/")[0] in (FILES, CHECKPOINT) and is_searched(path)
 
     tried: set[str] = set()
     while True:  # a round may open further folders

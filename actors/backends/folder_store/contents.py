@@ -157,8 +157,9 @@ class FolderContents:
         """Like `pack`, but read no unchanged file of a workspace whose chunks are still stored."""
         directory, patterns = self._work.path(selection.attempt), Patterns(selection.patterns)
         packed = _pack_changes(directory, patterns, has_chunks, store, check)
+        is_wanted, by_engine = patterns.may_cover_inside, through(self._connect)
         with suppress(Unavailable):  # the set then names the unreadable files
-            if packed.skipped and open_to_node(directory, patterns, through(self._connect), check):
+            if packed.skipped and open_to_node(directory, is_wanted, by_engine, check):
                 return _pack_changes(directory, patterns, has_chunks, store, check)
         return packed
 

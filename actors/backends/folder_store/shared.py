@@ -95,7 +95,8 @@ class JobDirectories:
         with self._arriving(folder, check) as arriving:
             sent = read_sent(directory)
             if sending.visit is not None and sending.is_mounted:
-                before_container(directory, sent, (sending.changes or LocalChanges()).own_downloads)
+                changes = sending.changes or LocalChanges()
+                before_container(directory, sent, changes, self._connect, check)
             elif sending.visit is not None:
                 before_command(directory, sent, self._connect, check)
             if not sending.is_for_pool:

@@ -292,15 +292,16 @@ def test_datasets_secrets_volumes_and_artifacts_come_and_go(project, app_image, 
 @builds
 def test_a_resume_gets_your_edits_and_a_retry_its_own_files(project):
     project.write({"Dockerfile": COPY, "code": "1\n"})
-    project.run(*BUILD, "-e", "A=1", "cat code >>log; cat log")
+    project.run(*BUILD, "-e", "A=1", "--get", "log", "cat code >>log; cat log")
     first = project.job["id"]
-    ways = [BUILD, (*BUILD, "--workspace", "."), ("--workspace", "."), ("--send", ".")]
+    ways = [BUILD, (*BUILD, "--workspace", "."), ("--use", "mine"), (*BUILD, "--send", ".")]
     for n, flags in enumerate(ways, 2):
         project.write({"code": f"{n}\n"})
         ran = project.jobctl("run", "--resume", project.job["id"], *flags, code=0)
         assert ran.text.split()[-1] == str(n), ran.both
+    project.jobctl("run", "--resume", project.job["id"], code=0)  # a download is no edit
     project.jobctl("retry", first, "--follow", code=0)
-    assert project.run("cat log") == ["1", "2", "3", "4", "5", "1"]
+    assert project.run("cat log") == ["1", "2", "3", "4", "5", "5", "1"]
 
 
 def test_queued_runs_of_both_types_take_turns(project):
