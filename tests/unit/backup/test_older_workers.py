@@ -63,6 +63,12 @@ def test_an_older_worker_follows_too_and_keeps_the_gate_closed_until_its_upgrade
     assert gate.is_open(state) and not gate.warning(state, "new")
 
 
+def test_the_steps_begin_with_the_adoption_while_any_older_member_lacks_it():
+    state = restored(FLOOR - 1)
+    state.apply(describe(state, "nas", NodeRecord("nas", level=FLOOR - 1), now_ms=9))
+    assert "`jobctl cluster adopt NODE`" in gate.warning(state, "new")
+
+
 @pytest.mark.parametrize(("level", "schemas"), [(FLOOR - 1, [FLOOR - 1, 1]), (FLOOR, [SCHEMA, 1])])
 def test_only_a_closed_gate_gives_records_the_clusters_schema(level, schemas):
     state = restored(level)

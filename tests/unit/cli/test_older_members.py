@@ -71,3 +71,11 @@ def test_the_installer_refuses_only_an_upgrade_that_would_close_the_gate(
     monkeypatch.setattr(local_node, "running_node", lambda _: (client, "n1"))
     set_level(served, FLOOR)  # so the worker is shut out already
     assert local_node.older_members(tmp_path) == []
+
+
+def test_the_installer_says_what_a_node_waits_for(served, jobctl, tmp_path, monkeypatch):
+    client = Client(lambda: discover(Given(), os.environ))
+    monkeypatch.setattr(local_node, "running_node", lambda _: (client, "n1"))
+    assert local_node.why_not_ready(tmp_path) == ""
+    served.node.ready = (False, "is waiting for the upgrade of pc")
+    assert local_node.why_not_ready(tmp_path) == "it is waiting for the upgrade of pc"
