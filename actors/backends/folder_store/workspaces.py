@@ -21,7 +21,7 @@ from actors.backends.folder_store.inner_paths import delete_inside, size_inside,
 from actors.backends.job_files.sent_files import ImageFiles, commit, read_sent
 from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, with_deletion
 from actors.core.files.kept import workspace_folder
-from actors.core.files.nesting import folders_of
+from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.work_port import FILES, GENERATION, Check
 from actors.core.files.workspace_update import LastVisit
 from actors.model.workspace_files import AskedFile, HeldFile
@@ -107,7 +107,7 @@ class WorkspaceDirectories:
         top = self._top(asked.workspace_id, checkpoint=asked.checkpoint)
         inside = [f"{top.name}/{path}" for path in asked.paths]
         above = folders_of(inside)
-        unlock(top.parent, self._connect, check, lambda e: e in above or _is_inside(e, inside))
+        unlock(top.parent, self._connect, check, lambda e: e in above or is_inside(inside, e))
         return [PathSize(path, size_inside(top, path, check)) for path in asked.paths]
 
     @refusing(_WHAT)
@@ -140,13 +140,9 @@ class WorkspaceDirectories:
         self._work.discard(workspace_folder(workspace_id), check)
 
 
-def _is_inside(path: str, tops: Sequence[str]) -> bool:
-    return any(f"{path}/".startswith(f"{top}/") for top in tops)
-
-
 def _without(image: ImageFiles | None, asked: PathDeletion) -> ImageFiles | None:
     """Let the next container get its image's files at the deleted paths."""
     if image is None:
         return None
-    files = {path: it for path, it in image.files.items() if not _is_inside(path, asked.paths)}
+    files = {path: it for path, it in image.files.items() if not is_inside(asked.paths, path)}
     return image if files == image.files else replace(image, id="", files=files)
