@@ -4,9 +4,9 @@
 
 Two copies of a project with 100 files take turns on one node, in a changing order. In the workspace
 of one, an earlier run has left ten checkpoints and many small files. With `--downloaded`, these are
-artifacts of every run, so the project's own folder has them too. With `--sent`, they are ignored data
-that the first run has sent. In both cases, that folder takes turns with `rsync` and `ssh`, as in
-`scripts/bench edit`, which needs root.
+artifacts of every run, so the project's own folder has them too. With `--sent`, they are ignored
+data that the first run has sent. In both cases, that folder takes turns with `rsync` and `ssh`, as
+in `scripts/bench edit`, which needs root.
 """
 
 from __future__ import annotations

@@ -189,17 +189,13 @@ class FolderUpdate:
 
     def _going(self) -> list[str]:
         """Return the received paths that are no longer wanted, innermost first."""
-        unsent = self._received.keys() - self._new.keys() - self._unchanged
-        if self._visit is not None:  # a run doesn't send all that belongs in its workspace
-            mounts = {path for path, stamp in self._new.items() if _is_mount(stamp)}
-            unsent = {
-                path
-                for path in unsent
-                if path in self._changes.gone
-                or _is_mount(self._received[path])
-                or is_inside(mounts, path)
-            }
-        return sorted(unsent, reverse=True)
+        received, going = self._received, set(self._received.keys() & self._changes.gone)
+        if self._visit is None:  # a resume sends all that belongs in its folder
+            going.update(received)
+        going.update(path for path, stamp in received.items() if stamp.version.startswith(MOUNT))
+        if mounts := {path for path, it in self._new.items() if it.version.startswith(MOUNT)}:
+            going.update(filter(partial(is_inside, mounts), received))
+        return sorted(going.difference(self._new, self._unchanged), reverse=True)
 
     def _outdate_replaced(self, arrived: Path, moving: Sequence[str]) -> None:
         """Give the arriving files a later second than those they replace, and wait for it."""
@@ -325,10 +321,6 @@ class FolderUpdate:
             yield unreplaced_notice(self._unreplaced)
         if newly_missing := set(self._missing).difference(before.missing):
             yield missing_notice(sorted(newly_missing))
-
-
-def _is_mount(stamp: Stamp) -> bool:
-    return stamp.version.startswith(MOUNT)
 
 
 def _uncovered(image: ImageFiles | None, going: Collection[str]) -> ImageFiles | None:

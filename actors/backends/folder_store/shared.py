@@ -28,6 +28,7 @@ from actors.backends.job_files.sent_files import (
     SENT,
     SentFiles,
     commit,
+    last_update,
     read_sent,
     stamp_at,
     stamp_of,
@@ -71,19 +72,19 @@ class JobDirectories:
     def has_received(self, folder: str, sources: str) -> bool:
         """Return whether a working directory already has the files of these sources."""
         is_there = FILES in self._work.names(folder)
-        return is_there and read_sent(self._work.path(folder)).sources == sources
+        return is_there and last_update(self._work.path(folder)).sources == sources
 
     @refusing(_WHAT)
     def notices(self, folder: str, job_id: str) -> tuple[Notice, ...]:
         """Return the notices about the update in which a job's files have arrived."""
-        sent = read_sent(self._work.path(folder))
+        sent = last_update(self._work.path(folder))
         return sent.notices if sent.job_id == job_id else ()
 
     @refusing(_WHAT)
     def received_folders(self, folder: str, wanted: Mapping[str, str]) -> set[str]:
         """Return those of a run's `folders` that are there, and that its predecessor had too."""
         directory = self._work.path(folder)
-        same = wanted.items() & read_sent(directory).folders.items()
+        same = wanted.items() & last_update(directory).folders.items()
         return {path for path, _ in same if stamp_at(directory / FILES, path) == FOLDER}
 
     @refusing(_WHAT)
@@ -96,9 +97,9 @@ class JobDirectories:
             sent = read_sent(directory)
             if sending.visit is not None and sending.is_mounted:
                 changes = sending.changes or LocalChanges()
-                before_container(directory, sent, changes, self._connect, check)
+                sent = before_container(directory, sent, changes, self._connect, check)
             elif sending.visit is not None:
-                before_command(directory, sent, self._connect, check)
+                sent = before_command(directory, sent, self._connect, check)
             if not sending.is_for_pool:
                 unlink_sent(directory, arriving, check)
             # The files that a resume brings must be newer than those in its own folder.
@@ -111,7 +112,7 @@ class JobDirectories:
                 sending.entries, now_ns, in_seconds=sending.is_for_pool, are_new=bool(sent.job_id)
             )
             self._unlock(directory, sent, sending, check)
-            update = FolderUpdate(directory, read_sent(directory), sending, check)
+            update = FolderUpdate(directory, sent, sending, check)
             linker = earlier.linker(check) if earlier else None
             write_files(update.needed(entries), arriving, read, check, linker)
             add(arriving)

@@ -18,7 +18,7 @@ from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.engines.engine_files import Connect, unlock
 from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
-from actors.backends.job_files.sent_files import ImageFiles, commit, read_sent
+from actors.backends.job_files.sent_files import ImageFiles, commit, last_update, read_sent
 from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, with_deletion
 from actors.core.files.kept import workspace_folder
 from actors.core.files.nesting import folders_of, is_inside
@@ -72,7 +72,7 @@ class WorkspaceDirectories:
     @refusing(_WHAT)
     def last_visit(self, workspace_id: str) -> LastVisit:
         """Describe the last job that got its files."""
-        sent = read_sent(self._work.path(workspace_folder(workspace_id)))
+        sent = last_update(self._work.path(workspace_folder(workspace_id)))
         return LastVisit(sent.job_id, sent.path, sent.was_isolated, bool(sent.first_user))
 
     @refusing(_WHAT)

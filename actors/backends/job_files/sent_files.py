@@ -85,6 +85,18 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
         return None
 
 
+class _Unparsed(SentFiles, frozen=True, array_like=True):
+    files: msgspec.Raw = msgspec.Raw()  # type: ignore[assignment]
+
+
+def last_update(folder: Path) -> SentFiles:
+    """Like `read_sent`, but without the `files`, of which there may be 100,000."""
+    with suppress(FileNotFoundError, msgspec.DecodeError):
+        stored = msgspec.msgpack.decode((folder / SENT).read_bytes(), type=_Unparsed)
+        return SentFiles(**msgspec.structs.asdict(stored) | {"files": {}})
+    return SentFiles()
+
+
 def read_sent(folder: Path) -> SentFiles:
     """Return the files that a folder started with. Without an intact list, all count as written."""
     with suppress(FileNotFoundError, msgspec.DecodeError):

@@ -4,17 +4,23 @@ from __future__ import annotations
 
 import hashlib
 import os
+import stat
 import time
 from collections.abc import Callable, Collection, Container, Iterable, Iterator
 from contextlib import suppress
 from functools import cache
+from itertools import compress
+from operator import attrgetter
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import msgspec
 
 from actors.core.files.nesting import folders_of
-from actors.folders.packing import is_folder
+
+_FACTS: Final = attrgetter("st_mode", "st_size", "st_mtime_ns", "st_ctime_ns")
+_MODE: Final = attrgetter("st_mode")
+_CHANGED: Final = attrgetter("st_ctime_ns")
 
 
 class Fingerprint(NamedTuple):
@@ -31,10 +37,10 @@ def fingerprint_of(top: Path, enters: Callable[[str], bool]) -> Fingerprint:
     while folders:
         folder = folders.pop()
         names, statuses = _statuses(f"{top}/{folder}".removesuffix("/"))
-        rows = [(s.st_mode, s.st_size, s.st_mtime_ns, s.st_ctime_ns) for s in statuses]
+        rows = list(map(_FACTS, statuses))
         digest.update(os.fsencode("/".join((folder, *names))) + msgspec.msgpack.encode(rows))
-        changed_ns = max(changed_ns, *(row[3] for row in rows), 0)
-        inner = (name for name, status in zip(names, statuses, strict=True) if is_folder(status))
+        changed_ns = max(changed_ns, max(map(_CHANGED, statuses), default=0))
+        inner = compress(names, map(stat.S_ISDIR, map(_MODE, statuses)))
         folders += filter(enters, (f"{folder}/{name}".lstrip("/") for name in inner))
     return Fingerprint(digest.hexdigest()[:32], changed_ns, taken_ns)
 
