@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.patterns import Patterns
+from actors.core.supervisor.volume import volumes_of
 from actors.folders.packing import Found
 from actors.folders.resuming import Version
 from jobd.files.answers import Answers
@@ -159,8 +160,7 @@ def _without(source: Source, top: Path, downloads: Collection[str]) -> Source:
 def _mounts(job: dict[str, Any]) -> set[str]:
     """Return the places of a job's datasets and volumes."""
     places = [entry.get("target") or entry["dataset"] for entry in entries_with("dataset", job)]
-    volumes = job.get("volumes") if isinstance(job.get("volumes"), list | tuple) else ()
-    places += [volume.get("target") for volume in volumes or () if isinstance(volume, dict)]
+    places += [volume.get("target") for volume in volumes_of(job)]
     return {posixpath.normpath(place) for place in places if isinstance(place, str)}
 
 

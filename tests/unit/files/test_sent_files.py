@@ -88,9 +88,10 @@ def test_a_resume_survives_a_fault_at_each_step(tmp_path, fault, then):
         assert all(path in WRITTEN or path.endswith("/best") for path in folder.written()), steps
         folder.send(then)
         found = folder.files()
-        aside = [found.pop(path) for path in list(found) if path.startswith(".jobd-replaced")]
-        assert aside == [b"job"] or (then is FIRST and not aside), steps
-        assert found == then | WRITTEN | ({"best": then["best"]} if aside else {}), steps
+        aside = {p.split("/", 2)[2]: found.pop(p) for p in list(found) if p.startswith(".jobd-")}
+        # If the first resume has dropped `notes`, sending that file again is an edit too.
+        assert aside.items() <= WRITTEN.items() and ("best" in aside or then is FIRST), steps
+        assert found == then | WRITTEN | {path: then[path] for path in aside}, steps
         assert (folder.top / "same").stat().st_mtime_ns == unchanged.st_mtime_ns
     assert steps > 10
 
