@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from functools import partial
 from itertools import filterfalse
 
@@ -30,6 +30,7 @@ class Belongings(msgspec.Struct):
     named: dict[str, NamedPath] = {}
     downloaded: list[str] = []  # whole folders
     strangers: list[str] = []  # paths in those folders that are neither downloads nor additions
+    vacated: list[str] = []  # deleted files outside all those paths, which you may create anew
     # Each run repeats these deletions, because the run that brought them may never have started.
     gone: list[str] = []
     given_up: dict[str, str] = {}  # the id of each answer, until a run has acted on it
@@ -42,11 +43,21 @@ class Belongings(msgspec.Struct):
         """Stop counting some paths, and all below them."""
         if not tops:
             return
-        is_forgotten = partial(is_inside, set(tops))
-        self.files = list(filterfalse(is_forgotten, self.files))
-        self.ignored = list(filterfalse(is_forgotten, self.ignored))
+        self._forget_files(is_forgotten := partial(is_inside, set(tops)))
         self.downloaded = list(filterfalse(is_forgotten, self.downloaded))
         self.named = {path: it for path, it in self.named.items() if not is_forgotten(path)}
+
+    def vacate(self, tops: Collection[str]) -> None:
+        """Stop counting the files at some deleted paths. What you put there later is sent again."""
+        if not tops:
+            return
+        self._forget_files(partial(is_inside, set(tops)))
+        alone = filterfalse(partial(is_inside, {*self.named, *self.downloaded}), tops)
+        self.vacated = list(dict.fromkeys((*self.vacated, *alone)))[-limits.FILE_SET_ENTRIES :]
+
+    def _forget_files(self, is_forgotten: Callable[[str], bool]) -> None:
+        self.files = list(filterfalse(is_forgotten, self.files))
+        self.ignored = list(filterfalse(is_forgotten, self.ignored))
 
     def delete(self, paths: Collection[str]) -> None:
         """Let runs delete sent paths, unless a job has written them."""

@@ -103,7 +103,7 @@ class Deletions:
         for path in (path for files in self._files.values() for path in files):
             self._received.forget(path)
         plain = sorted(path for path in self._plain if not is_inside(tops, path))
-        self._belongings.forget(tops)
+        self._belongings.vacate(tops)
         self._belongings.delete(plain)
         if files := [path for path in plain if path not in self._folders]:
             count = f"{len(files):,} files" if len(files) > 1 else "1 file"

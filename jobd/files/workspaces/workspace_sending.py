@@ -76,7 +76,7 @@ def with_workspace_sets(
 
     def loose() -> Iterator[Found]:
         belongings, folders = project.belongings, tuple(f"{it}/" for it in project.belongings.named)
-        known = (*belongings.ignored, *belongings.files)
+        known = (*belongings.ignored, *belongings.files, *belongings.vacated)
         paths = {path for path in known if not path.startswith(folders)} - belongings.named.keys()
         paths = {p for p in (paths | downloads.yours.keys()) - files if not is_replaced(p)}
         yield from project.find(paths, with_contents=False)

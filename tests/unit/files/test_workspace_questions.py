@@ -229,6 +229,20 @@ def test_the_question_comes_again_after(story, question, pair):
     assert question in pair.play(f"{story}; run").refusal
 
 
+@pytest.mark.parametrize("side", ["mine", "theirs"])
+@table(
+    {
+        "a sent folder": ("you .gitignore=data/ data/a=1; run data; you data=", "data/a"),
+        "a sent file": ("you .gitignore=a a=1; run a; you a=", "a"),
+        "a downloaded folder": (f"{IGNORED_OUT}; run; job out/w=1; get r1; you out=", "out/w"),
+        "a downloaded file": (f"{IGNORED_OUT}; run; job out/w=1; get r1 out/w; you out=", "out/w"),
+    }
+)
+def test_a_deleted_path_still_belongs_to_the_project(story, path, side, pair):
+    assert not pair.play(f"{story}; run {side}; run; you {path}=new; run").refusal
+    assert (pair.theirs / path).read_text() == "new"
+
+
 def test_a_download_takes_back_a_deletion_that_no_run_has_made(pair):
     pair.play(f"{DOWNLOADED}; you out=; lost mine; get r1; run")
     assert files_of(pair.theirs) == "out/d/a=1 out/w=1"
