@@ -41,6 +41,7 @@ KINDS = {
 }
 _COSTS = ("--gpu=1", "--checkpoint", "--resumable")
 _KEEPS = (([], inf), ([], inf), ([], inf), (["3d"], 3 * DAY), (["--undo"], 0))
+_UNANSWERED = 76
 _SETTLING_S = 1  # a node needs a moment to delete what it shouldn't
 _PATIENCE_S = 4  # and to show a folder that it has kept
 
@@ -157,7 +158,7 @@ class Story:
             self._type("start", habit.definition)
             self._oracle.definitions.add(habit.definition)
         else:
-            self._type("run", *flags)
+            self._submit(flags)
         (record,) = until(lambda: self._node.call("GET", f"/jobs?label=run%3D{number}")["items"])
         self._types.add(record["type"])
         has_succeeded = self._node.ended(record["id"])["state"] == "succeeded"
@@ -170,6 +171,11 @@ class Story:
         for path, file in files.items():
             self._note_written(job, habit.kind, path, file, habit.wanted)
         return job, files
+
+    def _submit(self, flags):
+        """Answer at random if the workspace asks whose files the run should get."""
+        if self._type("run", *flags).code == _UNANSWERED:
+            self._type("run", f"--use={self._random.choice(['mine', 'theirs'])}", *flags)
 
     def _note_written(self, job, kind, path, file, wanted):
         if kind == "js" and not job.has_succeeded:
