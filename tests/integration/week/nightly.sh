@@ -1,6 +1,7 @@
-# Usage: nightly.sh LABEL [wait|look]. It shows every file, trains, and tidies up. A restart doesn't wait.
+# Usage: nightly.sh LABEL [wait|look|block]. It shows every file, trains, and tidies up.
+# `wait` stops halfway, except after a restart. `look` ends before the training, and `block` stops there.
 set -e
-find . -path './.jobd-replaced' -prune -o -type f -exec cksum {} + -o -print | LC_ALL=C sort
+find . -path './.jobd-replaced' -prune -o -type f -exec md5sum {} + -o -print | LC_ALL=C sort
 # Python would run the old bytecode of a file with the same size and second. Nobody types that fast.
 if [ -n "$JOBD_JOB_ID" ]; then
     compiled="$REMEMBERED-$(stat -c %s-%Y settings.sh)"
@@ -8,6 +9,10 @@ if [ -n "$JOBD_JOB_ID" ]; then
     cmp settings.sh "$compiled"
 fi
 test "$2" != look || exit 0
+if [ "$2" = block ]; then
+    touch "$WAITING"
+    exec sleep 600
+fi
 test "${JOBD_ATTEMPT:-1}" = 1 || set -- "$1"
 if [ "$2" = wait ]; then
     exec sh train.sh "$@"

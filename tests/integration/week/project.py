@@ -33,14 +33,14 @@ class Project:
         self.habits = [habit for habit in _HABITS if random.random() < 0.6]
         self.outputs = ["model/", *(_OUTPUTS[habit] for habit in self.habits if habit in _OUTPUTS)]
         self.ignored = ["data/", *(path for path in self.outputs if random.random() < 0.5)]
-        self.ignored.append("labels/")
+        self.ignored += ["labels/", "pick/"]
         self.has_volume = "downloads" in self.habits and random.random() < 0.5
         self._revision = 0
         self._requirements: list[str] = []
         files = {
             "train.sh": Path(__file__).with_name("train.sh").read_text(),
             "habits": "\n".join(self.habits),
-            ".gitignore": "\n".join(self.ignored),
+            ".gitignore": "\n".join(f"/{path}" for path in self.ignored),
         }
         write(folder, files)
         if "needs-folder" in self.habits:
@@ -54,6 +54,9 @@ class Project:
 
     def files(self) -> Files:
         return files_in(self.folder)
+
+    def is_ignored(self, path: str) -> bool:
+        return path.startswith(tuple(self.ignored))
 
     def unignored(self) -> Files:
         return outside(self.ignored, self.files())

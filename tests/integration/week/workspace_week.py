@@ -1,8 +1,7 @@
 """Play a seeded week in a workspace, beside a shell whose one folder lasts for the whole week.
 
-The shell gets each change of the laptop, and runs each command as soon as it is submitted. Every
-attempt must print what the shell prints, which includes a checksum of each file. Wherever those
-files differ from the laptop's, `OwnFiles` must accept that.
+The shell runs each command as soon as it is submitted. `OwnFiles` must accept the files that a job
+reads, every attempt must print what the shell prints, and jobctl must ask just where `Twin` doubts.
 """
 
 from __future__ import annotations
@@ -10,8 +9,9 @@ from __future__ import annotations
 import re
 import shlex
 import shutil
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from enum import Enum
 from pathlib import Path
 from random import Random
@@ -20,22 +20,30 @@ from typing import NamedTuple
 import click
 
 from tests.cluster.cluster import ClusterNode
+from tests.integration.containers.engines import IMAGE
 from tests.integration.node_process import until
-from tests.integration.week.own_files import OwnFiles
-from tests.integration.week.project import Project, below, folder_of, outside
+from tests.integration.week.own_files import Allowed, surprises
+from tests.integration.week.project import Project, below, folder_of
 from tests.integration.week.shell import Files, Shell, ShellRun, files_in
+from tests.integration.week.twin import Doubt, Twin, remove
 from tests.support.jobctl import Ran, answering
 from tests.unit.files.local_files import write
 
-_CHANGES = (
-    *("edit", "undo_edit", "change_data", "delete_data", "rename_package", "tune"),
-    *("write_ignored", "edit_download", "delete_download"),
+_ORDINARY = ("edit", "change_data", "correct_label", "add_label")
+_IN_A_QUEUE = (
+    *(*_ORDINARY, "undo_edit", "delete_data", "rename_package", "tune", "write_ignored"),
+    *("delete_label", "delete_download", "rename_download", "add_to_download"),
 )
+_CHANGES = (*_IN_A_QUEUE, "edit_download")
 _EVERY_WEEK = (
-    *("hold", "reboot", "move", "cancel"),
-    *("download_older", "stop_sending", "queue_edits", "lose_mark", "fill_disk"),
+    *("hold", "move", "download_older", "change_on_both_sides", "conflict_in_queue"),
+    *("cancel_answer", "download_to", "withhold", "make_room", "resume", "lose_mark"),
 )
-_OTHERS = ("run", "run_without_get", "mistype", "resume")
+# The nodes share one engine, whose containers would outlive a power cut.
+_WITH_COMMANDS = ("reboot", "cancel", "queue_edits", "fill_disk", "run_without_get", "mistype")
+_SIDES = ("mine", "theirs")
+_UNANSWERED = 76
+_PICKS = ("pick", "copy", "model/best")  # the places for --to
 
 
 class Difference(Enum):
@@ -43,11 +51,11 @@ class Difference(Enum):
 
     IGNORED = "ignored files stay on your machine"
     GET = "only `--get` comes back"
-    DELETED_DOWNLOAD = "deleting a download deletes nothing there"
 
 
 class Run(NamedTuple):
     id: str
+    allowed: Allowed
     attempts: list[ShellRun]
     due_codes: set[str]
     codes: set[str]  # that jobctl has printed
@@ -57,52 +65,84 @@ class WorkspaceWeek:
     """The first node has the API, and the workspace until it moves. Raises AssertionError."""
 
     def __init__(
-        self, seed: int, top: Path, nodes: Sequence[ClusterNode], jobctl: Callable[..., Ran]
+        self,
+        seed: int,
+        top: Path,
+        nodes: Sequence[ClusterNode],
+        jobctl: Callable[..., Ran],
+        *,
+        has_containers: bool = False,
     ) -> None:
         self._random, self._name, self._top = Random(seed), f"nightly-{seed}", top
         self._api, self._nodes, self._jobctl = nodes[0], self._random.sample(nodes, 2), jobctl
-        self._remembered, self._waiting = top / "remembered", top / "waiting"
+        (outside := top / "outside").mkdir()
+        self._remembered, self._waiting = outside / "remembered", outside / "waiting"
         index = {"UV_FIND_LINKS": f"{top}/wheels", "UV_OFFLINE": "1", "UV_NO_CONFIG": "1"}
         variables = index | {"REMEMBERED": self._remembered, "WAITING": self._waiting}
-        self._has_packages = self._random.random() < 0.1  # they cost more than the rest of a week
+        # Packages cost more than the rest of a week.
+        self._has_packages = self._random.random() < 0.1 and not has_containers
         if not self._has_packages:  # such weeks share one environment
             del variables["UV_FIND_LINKS"]
         self._flags = [f"--env={key}={value}" for key, value in variables.items()]
         self._project = Project(top / "laptop", top / "wheels", self._random)
         self._laptop, self._shell = self._project.folder, Shell(top / "shell", index)
+        self._twin = Twin(self._project, self._shell)
         self._get = [f"--get={path}" for path in self._project.outputs]
+        self._builds = self._random.choice([0.2, 0.5, 1]) if has_containers else None  # their share
+        if has_containers:
+            self._flags.append(f"--volume={outside}:{outside}")
+            self._add_dockerfile()
         self._runs: list[Run] = []
         self._count = 0  # makes each label and each edit unique
         self._settings: list[str] = []  # the earlier versions
-        self._written: set[str] = set()  # the shell's files whose last writer is a run
-        self._downloads: Files = {}  # as they have last arrived
-        self._runs_of: dict[str, str] = {}  # the last run that has brought each of those
-        self._replaced: set[tuple[str, str]] = set()  # folders and runs, since the last success
-        self._due_codes: set[str] = set()  # of the next run
-        self._own = OwnFiles()
-        self._said = ""  # by the last submission
+        self._halfway: Files | None = None  # the node's files, while a run holds up the others
+        self.stops: Counter[str] = Counter()  # the questions, answers and ways of answering
         self.differences: set[Difference] = set()
         self.diary = [f"habits: {self._project.habits}, ignored: {self._project.ignored}"]
 
     def play(self) -> None:
-        shutil.copy(Path(__file__).with_name("nightly.sh"), self._laptop)
-        write(self._laptop, {"tuning.cfg": "untuned", "lib0/layers/dense.py": "pass"})
-        write(self._shell.folder, self._project.unignored())
-        for folder in self._project.output_folders():
-            (self._shell.folder / folder).mkdir()
-        self.run("--node", self._nodes[0].name)
-        steps = [*_EVERY_WEEK, *self._random.sample(_OTHERS, 2)]
+        self._begin()
+        steps = [*_EVERY_WEEK, *(_WITH_COMMANDS if self._builds is None else ())]
         if self._has_packages:
             steps += ["add_requirement"] * 2
         self._random.shuffle(steps)
         for step in (*steps, "free_space", "run"):
-            self._change_something()
-            self.diary.append(f"-- {step}")
-            getattr(self, step)()
-        self._check_artifacts(self._random.choice(self._runs))
+            self._change_something(_CHANGES)
+            self._do(step)
         self._jobctl("workspace", "delete", ".", "--all", code=0)
 
+    def play_ordinary_days(self, days: int) -> None:
+        self._begin()
+        for _ in range(days):
+            self._change_something(_ORDINARY, least=1)
+            self._do(self._random.choice(["run", "run", "run_without_get", "queue_for_the_night"]))
+        self._jobctl("workspace", "delete", ".", "--all", code=0)
+
+    def _begin(self) -> None:
+        shutil.copy(Path(__file__).with_name("nightly.sh"), self._laptop)
+        write(self._laptop, {"tuning.cfg": "untuned", "lib0/layers/dense.py": "pass"})
+        write(self._laptop, {"labels/cat/1": "cat", "labels/cat/2": "cat", "labels/dog/3": "dog"})
+        self._shell.folder.mkdir()
+        for folder in self._project.output_folders():
+            (self._shell.folder / folder).mkdir()
+        self._twin.send("labels/")
+        self.run("--node", self._nodes[0].name, "--send", "labels")
+
+    def _add_dockerfile(self) -> None:
+        """The build copies the whole folder, except for the files that the project never gets."""
+        private = filter(self._project.is_ignored, ["data/", "pick/", "model/best/", "results.csv"])
+        dockerfile = f"FROM {IMAGE}\nWORKDIR /app\nCOPY . .\n"
+        write(self._laptop, {"Dockerfile": dockerfile, ".dockerignore": "\n".join(private)})
+
+    def _do(self, step: str) -> None:
+        self.diary.append(f"-- {step}")
+        getattr(self, step)()
+
     # -- the owner's changes
+
+    def _change_something(self, changes: Sequence[str], least: int = 0) -> None:
+        for change in self._random.sample(changes, self._random.randint(least, 3)):
+            self._do(change)
 
     def edit(self) -> None:
         self._settings.append(self._project.files()["settings.sh"])
@@ -116,8 +156,7 @@ class WorkspaceWeek:
         write(self._laptop, {f"images/{self._label()}.png": "pixels"})
 
     def delete_data(self) -> None:
-        if len(images := sorted(self._laptop.glob("images/*"))) > 1:
-            self._random.choice(images).unlink()
+        self._delete_one_of("images/")
 
     def rename_package(self) -> None:
         (package,) = self._laptop.glob("lib*")
@@ -129,89 +168,84 @@ class WorkspaceWeek:
     def write_ignored(self) -> None:
         write(self._laptop, {"data/private": self._label()})
 
+    def correct_label(self) -> None:
+        self._rewrite_one_of(sorted(below(["labels/"], self._project.files())))
+
+    def add_label(self) -> None:
+        write(self._laptop, {f"labels/dog/{self._label()}": "dog"})
+
+    def delete_label(self) -> None:
+        self._delete_one_of("labels/")
+
     def edit_download(self) -> None:
-        paths = [path for path in ("model/last", "results.csv") if path in self._project.files()]
+        self._rewrite_one_of(sorted({"model/last", "results.csv"} & {*self._twin.downloads()}))
+
+    def add_to_download(self) -> None:
+        write(self._laptop, {f"model/notes-{self._label()}": "mine"})
+
+    def delete_download(self) -> None:
+        if path := self._a_download():
+            remove(path)
+
+    def rename_download(self) -> None:
+        if path := self._a_download():
+            path.rename(path.with_name(f"old-{self._label()}"))
+
+    def _a_download(self) -> Path | None:
+        """Choose a downloaded file, or one of its folders that no training needs."""
+        files = map(Path, self._twin.downloads())
+        paths = {path for file in files for path in (file, *file.parents[:-1])}
+        if "needs-folder" in self._project.habits:
+            paths.discard(Path("model"))
+        return self._laptop / self._random.choice(sorted(paths)) if paths else None
+
+    def _rewrite_one_of(self, paths: Sequence[str]) -> None:
         if paths:
             write(self._laptop, {self._random.choice(paths): f"my-edit-{self._label()}\n"})
 
-    def delete_download(self) -> None:
-        files = self._project.files()
-        unchanged = {path for path, _ in self._downloads.items() & files.items()}
-        choices = set(unchanged)
-        for output in self._project.outputs:
-            if (inside := below([output], files)) and inside.keys() <= unchanged:
-                choices.add(output)
-        if choices:
-            _remove(self._laptop / self._random.choice(sorted(choices)))
-
-    def _change_something(self) -> None:
-        for change in self._random.sample(_CHANGES, self._random.randrange(4)):
-            self.diary.append(f"-- {change}")
-            with self._also_in_the_shell():
-                getattr(self, change)()
-
-    @contextmanager
-    def _also_in_the_shell(self) -> Iterator[None]:
-        """Repeat the block's changes in the shell, except where a difference says otherwise."""
-        before = self._project.files()
-        yield
-        after = self._project.files()
-        edits = dict(after.items() - before.items())
-        self._own.you_change(path for path, _ in after.items() ^ before.items())
-        if below(self._project.ignored, edits).keys() & self._downloads.keys():
-            self._due_codes.add("workspace_lacks_files")
-        sent = outside(self._project.ignored, edits)
-        if sent != edits:
-            self.differences.add(Difference.IGNORED)
-        if self._written & sent.keys():
-            self._due_codes.add("workspace_files_replaced")
-        self._written -= sent.keys()
-        write(self._shell.folder, sent)
-        for path in before.keys() - after.keys():
-            if self._downloads.pop(path, None) is None:
-                self._delete_in_the_shell(Path(path))
-            else:
-                self.differences.add(Difference.DELETED_DOWNLOAD)
-
-    def _delete_in_the_shell(self, path: Path) -> None:
-        missing = next(
-            part for part in (*reversed(path.parents), path) if not (self._laptop / part).exists()
-        )
-        _remove(self._shell.folder / missing)
+    def _delete_one_of(self, folder: str) -> None:
+        if len(paths := sorted(below([folder], self._project.files()))) > 1:
+            (self._laptop / self._random.choice(paths)).unlink()
 
     # -- the steps
 
     def run(self, *flags: str) -> None:
         before = self._project.files()
         run = self._submit(*self._get, *flags)
-        self._check_download(run, before, is_forced=False)
         self._check(run)
+        self._check_download(run, before)
 
     def run_without_get(self) -> None:
         before = self._project.files()
         self._check(self._submit())
         assert self._project.files() == before, "a run without --get has changed the laptop"
 
+    def queue_for_the_night(self) -> None:
+        first = self._submit("--detach", *self._get)
+        self.edit()
+        second = self._submit("--detach", *self._get)
+        self._check(first)
+        self._check(second)
+        self._download(second)
+
     def add_requirement(self) -> None:
-        with self._also_in_the_shell():
-            self._shell.install(self._project.add_requirement())
+        self._shell.install(self._project.add_requirement())
         self.run()
 
     def mistype(self) -> None:
-        with self._also_in_the_shell():
-            self._project.mistype()
-        self.run()
-        with self._also_in_the_shell():
-            self._project.edit()
+        self._project.mistype()
+        self._check(self._submit())
+        self._project.edit()
 
     def resume(self) -> None:
         self.run("--resume", self._runs[-1].id)
 
     def move(self) -> None:
         self._nodes.reverse()
-        self._due_codes.add("workspace_path_changed")
-        self._remembered.unlink(missing_ok=True)  # as that notice advises
-        self._shell.change_machine()
+        if self._builds is None:
+            self._twin.due_codes.add("workspace_path_changed")
+            self._remembered.unlink(missing_ok=True)  # as that notice advises
+            self._shell.change_machine()
         self.run("--node", self._nodes[0].name)
 
     def cancel(self) -> None:
@@ -229,74 +263,108 @@ class WorkspaceWeek:
             self._nodes[0].lose_power()
             self._nodes[0].start()
 
+    def queue_edits(self) -> None:
+        with self._blocking() as runs:
+            for _ in range(3):
+                self.edit()
+                runs.append(self._submit("--detach"))
+
     def download_older(self) -> None:
-        """Evaluate an earlier model. Take the advice, or train on."""
+        """Evaluate an earlier model, whether or not you have downloaded the later one."""
         self.run()
         older = self._runs[-1]
-        self.run_without_get()
+        self._random.choice([self.run, self.run_without_get])()
         self._tell("job", "download", older.id, "model/last", code=0)
-        self._own.you_change(["model/last"])
-        self._look("workspace_lacks_files")
-        if self._random.random() < 0.5:
-            self._due_codes.add("workspace_lacks_files")
-            self.run()
-            return
-        outputs = below(["model/last"], older.attempts[-1].end)
-        self._own.a_run_writes(outputs)
-        self._written |= outputs.keys()
-        write(self._shell.folder, outputs)
-        self._look("workspace_files_replaced", flags=self._advice("--from-job"))
-        self.run()
-
-    def stop_sending(self) -> None:
-        """Send ignored labels once, and correct them. Then take the advice, or move them away."""
-        ours, theirs = self._laptop / "labels", self._shell.folder / "labels"
-        write(ours, {"cat/1": "cat", "cat/2": "cat", "dog/3": "dog"})
-        shutil.copytree(ours, theirs)
-        self._look(flags=["--send", "labels"])
+        self._twin.download_older(older.id, {"model/last": older.attempts[-1].end["model/last"]})
         self._look()
-        write(ours, {"cat/1": "cow", "dog/4": "dog"})
-        (ours / "cat/2").rename(ours / "dog/2")
-        self._own.you_change(f"labels/{path}" for path in ("cat/1", "cat/2", "dog/2", "dog/4"))
-        self._look("workspace_lacks_files")
-        if self._random.random() < 0.5:
-            shutil.rmtree(theirs)
-            shutil.copytree(ours, theirs)
-            self._look(flags=self._advice("--send"))
-        else:  # the one exception: if the whole path is gone, you rely on the workspace's copy
-            shutil.rmtree(ours)
-            self._own.a_run_writes(below(["labels/"], files_in(self._shell.folder)))
-        self.run()
 
-    def queue_edits(self) -> None:
-        with self._interrupting(restarts=False, edits=3) as job_id:
+    def change_on_both_sides(self) -> None:
+        self.run()
+        self.run_without_get()
+        self.edit_download()
+        self._look()
+
+    def conflict_in_queue(self) -> None:
+        """Edit a download that a queued run has yet to change. An answer beforehand is optional."""
+        self.run()
+        side = self._random.choice([*_SIDES, "", ""])
+        with self._blocking() as runs:
+            runs.append(self._submit("--detach"))
+            self.edit()
+            self._rewrite_one_of(["model/last"])
+            if side:
+                runs.append(self._submit("--detach", mode="look", side=side))
+                return
+            job_id, _ = self._start(self._words("--detach", "--", "touch", "started"))
+        job = self._api.ended(job_id)
+        assert job["state"] == "failed", job
+        assert all(word in job["detail"] for word in ("model/last", "--use mine", "--use theirs"))
+        there = self._fetched(job_id, "--folder")
+        assert there == self._twin.files, "a run has changed files before it failed"
+        self.stops["at its turn"] += 1
+        self._look()
+
+    def cancel_answer(self) -> None:
+        """An answer holds although its run never starts."""
+        self.run()
+        with self._blocking():
+            self._random.choice([self.delete_download, self.rename_download])()
+            self.add_label()
+            job_id, *_ = self._hand_in(self._words("--detach", "--", "touch", "started"))
             self._jobctl("cancel", job_id, code=0)
+        self._look()
+
+    def download_to(self) -> None:
+        """Look at any earlier run's artifacts, which later runs can't have changed."""
+        self.run()
+        run = self._random.choice([it for it in self._runs if self._has_artifacts(it)])
+        place = self._random.choice(_PICKS)
+        self._tell("job", "download", run.id, "--to", place, code=0)
+        assert files_in(self._laptop / place) == below(self._project.outputs, run.attempts[-1].end)
+        self._twin.download_to(place)
+        self._look()
+        remove(self._laptop / place)
+
+    def withhold(self) -> None:
+        """Change the labels while `.jobdignore` has them, and then send them again."""
+        self._look()
+        write(self._laptop, {".jobdignore": "labels/"})
+        self._twin.withhold("labels/")
+        self.correct_label()
+        self.add_label()
+        self._look()
+        remove(self._laptop / ".jobdignore")
+        self._twin.withhold()
+        self._look("--send", "labels")
+
+    def make_room(self) -> None:
+        """Delete all the labels that you have sent, and begin new ones."""
+        remove(self._laptop / "labels")
+        self._look()
+        self.add_label()
+        write(self._laptop, {"labels/cat/1": f"cat {self._label()}"})
+        self._look()
 
     def lose_mark(self) -> None:
         """Clean the folder of a sent file and of its mark, and return to the workspace."""
-        with self._also_in_the_shell():
-            write(self._laptop, {"scratch": "untracked"})
-        self.run()
+        write(self._laptop, {"scratch": f"untracked {self._label()}"})
+        self._look()
         for name in ("scratch", ".jobd-workspace"):
-            _remove(self._laptop / name)
-        self._own.you_change(["scratch"])
-        with self._also_in_the_shell():
-            self.edit()
-        with answering(True):
-            self._look("workspace_keeps_files")
-        self._tell(*shlex.split(re.search("`jobctl (workspace .*)`", self._said)[1]), code=0)
-        _remove(self._shell.folder / "scratch")
-        self.run()
+            remove(self._laptop / name)
+        self.edit()
+        self.correct_label()
+        side = self._random.choice(_SIDES)
+        with answering(True, side):
+            self._check(self._submit(mode="look", typed={"scratch": side}))
 
     def free_space(self) -> None:
-        """Delete a downloaded checkpoint on the node. From then on, it is a file of your own."""
+        """Delete a downloaded checkpoint on the node. Your download stays."""
         self.run()
-        checkpoint = max(self._shell.folder.glob("model/checkpoint-*"))
-        self._tell("workspace", "delete", ".", f"model/{checkpoint.name}", code=0)
-        _remove(checkpoint)
-        del self._runs_of[f"model/{checkpoint.name}/weights"]
+        checkpoint = f"model/{max(self._shell.folder.glob('model/checkpoint-*')).name}"
+        self._tell("workspace", "delete", ".", checkpoint, code=0)
+        self._twin.delete_there(checkpoint)
         self.run()
-        assert (self._laptop / "model" / checkpoint.name / "weights").exists()
+        assert (self._laptop / checkpoint / "weights").exists()
 
     def fill_disk(self) -> None:
         """Only the worker has a small disk, and only if the test may mount one."""
@@ -307,7 +375,7 @@ class WorkspaceWeek:
         self.run()
         self._tell("run", "--workspace=.", *self._flags, "--", "cp", "/dev/zero", "endless", code=1)
         until(lambda: "disk_full" in str(self._api.call("GET", "/nodes")))
-        self._change_something()
+        self._change_something(_CHANGES)
         run = self._submit("--detach")
         why = self._jobctl("job", "why", run.id, code=0).text
         line = re.search(r"`jobctl (workspace delete \w+) PATH`.*? endless \(", why)
@@ -317,59 +385,124 @@ class WorkspaceWeek:
 
     # -- running
 
-    def _look(self, *codes: str, flags: Sequence[str] = ()) -> None:
-        """Run a command that only reads, and expect these notices."""
-        self._due_codes.update(codes)
+    def _look(self, *flags: str) -> None:
+        """Run a command that only reads."""
         self._check(self._submit(*flags, mode="look"))
 
-    def _advice(self, flag: str) -> list[str]:
-        """Return the flag with its value, as the last notice has added them to the line."""
-        return [flag, re.search(rf"`jobctl run {flag} (\S+)", self._said)[1]]
-
     @contextmanager
-    def _interrupting(self, *, restarts: bool, edits: int = 0) -> Iterator[str]:
+    def _interrupting(self, *, restarts: bool) -> Iterator[str]:
         """Yield a training that is halfway, with a few runs queued behind it."""
-        runs = [self._submit("--detach", *self._get, mode="wait", restarts=restarts)]
-        until(self._waiting.exists)
-        self._waiting.unlink()
-        until(lambda: "trains on" in self._log(runs[0].id, 1))  # or a power cut could lose that
-        for _ in range(edits or self._random.randrange(3)):
-            if edits:
-                with self._also_in_the_shell():
-                    self.edit()
-            else:
-                self._change_something()
+        runs = [self._wait_halfway(*self._get, mode="wait", restarts=restarts)]
+        for _ in range(self._random.randrange(3)):
+            self._change_something(_IN_A_QUEUE)
             runs.append(self._submit("--detach", *self._get))
         yield runs[0].id
-        for run in runs:
-            self._check(run)
+        self._check_queue(runs)
         if self._random.random() < 0.7:
-            before = self._project.files()
-            self._tell("job", "download", runs[-1].id, "--force", code=0)
-            self._check_download(runs[-1], before, is_forced=True)
+            self._download(runs[-1], "--force")
 
-    def _submit(self, *flags: str, mode: str = "", restarts: bool = False) -> Run:
+    @contextmanager
+    def _blocking(self) -> Iterator[list[Run]]:
+        """Yield a list for the runs that you queue behind a command that only waits."""
+        runs = [self._wait_halfway(mode="block")]
+        yield runs
+        self._jobctl("cancel", runs[0].id, code=0)
+        self._check_queue(runs)
+
+    def _wait_halfway(self, *flags: str, mode: str, restarts: bool = False) -> Run:
+        run = self._submit("--detach", *flags, mode=mode, restarts=restarts)
+        until(self._waiting.exists)
+        self._waiting.unlink()
+        self._check_files(run.id, run.allowed)
+        printed = run.attempts[0].outcome.output.count("\n")
+        until(lambda: self._log(run.id, 1).count("\n") >= printed)  # a power cut could lose lines
+        self._halfway = run.attempts[0].end
+        return run
+
+    def _submit(
+        self,
+        *flags: str,
+        mode: str = "",
+        restarts: bool = False,
+        side: str = "",
+        typed: Mapping[str, str] = {},
+    ) -> Run:
+        """Pass `--use` with a `side` unasked, or expect the answers that are `typed` already."""
         command = ["sh", "nightly.sh", self._label()]
         commands = [[*command, mode]] if mode else [command]
         if restarts:
             commands.append(command)
-        attempts = [self._shell.run_in_place(words) for words in commands]
-        words = "--workspace=.", "--name", self._name, *flags, "--", *commands[0]
+        if side:
+            flags, typed = (*flags, f"--use={side}"), dict.fromkeys(self._twin.doubts(), side)
         yours = self._project.files()
-        ran = self._tell("run", *self._flags, *words)
-        job_id = self._api.call("GET", "/jobs?limit=1")["items"][0]["id"]
-        assert job_id not in [run.id for run in self._runs], f"refused: {ran.err}"
-        self._said = click.unstyle(ran.err)
-        self._own.you_hear(self._said)
-        surprises = self._own.surprises(yours, attempts[0].start)
-        assert not surprises, f"no notice has said that {job_id} doesn't get your {surprises}"
-        codes = set(re.findall(r"\[(\w+)\]$", self._said, re.MULTILINE))
-        self._runs.append(Run(job_id, attempts, self._due_codes, codes))
-        self._due_codes = set()
-        for attempt in attempts:
-            self._written |= attempt.written.keys()
-            self._own.a_run_writes(attempt.written)
+        job_id, ran, allowed = self._hand_in(self._words(*flags, "--", *commands[0]), typed)
+        codes = set(re.findall(r"\[(\w+)\]$", click.unstyle(ran.err), re.MULTILINE))
+        attempts = [self._twin.run(words) for words in commands]
+        self._runs.append(Run(job_id, allowed, attempts, self._twin.due_codes, codes))
+        self._twin.due_codes = set()
+        if below(["data/"], yours).keys() - attempts[0].start.keys():
+            self.differences.add(Difference.IGNORED)
         return self._runs[-1]
+
+    def _words(self, *words: str) -> list[str]:
+        kind = []
+        if self._builds is not None:
+            is_built = self._random.random() < self._builds
+            kind = ["--build=."] if is_built else [f"--image={IMAGE}", "-w", "/app"]
+        return [*self._flags, "--workspace=.", "--name", self._name, *kind, *words]
+
+    def _hand_in(self, words: list[str], sides: Mapping[str, str] = {}) -> tuple[str, Ran, Allowed]:
+        """Submit a run, and answer the questions that are due. The twin gets the same changes."""
+        doubts = self._twin.doubts(self._halfway)
+        self._twin.notice_changes()
+        sides, keys = dict(sides), []
+        if doubts:
+            lines = self._refusal(words, doubts)
+            way = self._random.choice(["the printed line", "a flag for each path", "a terminal"])
+            prompts = sorted({(doubt, folder_of(path)) for path, doubt in doubts.items()})
+            chosen = {prompt: self._random.choice(_SIDES) for prompt in prompts}
+            if way == "the printed line":
+                chosen = dict.fromkeys(prompts, chosen[prompts[0]])
+                words = lines[chosen[prompts[0]]]
+            sides = {path: chosen[doubt, folder_of(path)] for path, doubt in doubts.items()}
+            if way == "a flag for each path":
+                words = [*(f"--use={side}:{path}" for path, side in sides.items()), *words]
+            keys = list(chosen.values()) if way == "a terminal" else []
+            self.stops.update([way, *(f"{doubts[p].name} {side}" for p, side in sides.items())])
+            self.diary.append(f"you answer {sides} with {way}")
+        self._twin.receive(sides)
+        allowed = self._twin.allowed()
+        with answering(*keys) if keys else nullcontext():
+            return *self._start(words), allowed
+
+    def _refusal(self, words: list[str], doubts: Mapping[str, Doubt]) -> dict[str, list[str]]:
+        """Return the words of the line that a refusal prints for each answer."""
+        newest, allowed = self._newest_job(), self._twin.allowed()
+        ran = self._tell("run", *words)
+        if (job_id := self._newest_job()) != newest and self._halfway is None:
+            self._check_files(job_id, allowed)
+        assert (ran.code, job_id) == (_UNANSWERED, newest), f"no question about {doubts}"
+        assert all(path in ran.err.partition("\n  To ")[0] for path in doubts), doubts
+        lines = re.findall(r"^  To .*`jobctl run (--use (\w+) .*)`\.$", ran.err, re.MULTILINE)
+        assert tuple(side for _, side in lines) == _SIDES
+        return {side: shlex.split(line) for line, side in lines}
+
+    def _start(self, words: list[str]) -> tuple[str, Ran]:
+        newest = self._newest_job()
+        ran = self._tell("run", *words)
+        job_id = self._newest_job()
+        assert job_id != newest, f"refused: {ran.err}"
+        return job_id, ran
+
+    def _download(self, run: Run, *flags: str) -> None:
+        before = self._project.files()
+        self._tell("job", "download", run.id, *flags, code=0)
+        self._check_download(run, before)
+
+    def _fetched(self, job_id: str, *flags: str) -> Files:
+        place = self._top / f"fetched-{self._label()}"
+        self._tell("job", "download", job_id, *flags, "--to", str(place), code=0)
+        return files_in(place)
 
     def _tell(self, *words: str, code: int | None = None) -> Ran:
         ran = self._jobctl(*words, code=code)
@@ -379,7 +512,13 @@ class WorkspaceWeek:
 
     def _label(self) -> str:
         self._count += 1
-        return f"{self._count:02}"
+        return f"{self._count:03}"
+
+    def _newest_job(self) -> str:
+        return "".join(job["id"] for job in self._api.call("GET", "/jobs?limit=1")["items"])
+
+    def _has_artifacts(self, run: Run) -> bool:
+        return bool(self._api.job(run.id)["spec"].get("artifacts"))
 
     def _log(self, job_id: str, attempt: int) -> str:
         records = self._api.logs(job_id, attempt=attempt)
@@ -387,9 +526,15 @@ class WorkspaceWeek:
 
     # -- the checks
 
+    def _check_queue(self, runs: Sequence[Run]) -> None:
+        self._halfway = None
+        for run in runs:
+            self._check(run)
+
     def _check(self, run: Run) -> None:
         job = self._api.ended(run.id)
         assert job["attempt"] == len(run.attempts), job
+        self._check_files(run.id, run.allowed)
         for number, attempt in enumerate(run.attempts, 1):
             printed, expected = self._log(run.id, number), attempt.outcome.output
             unlike = sorted({*printed.splitlines()} ^ {*expected.splitlines()})
@@ -398,52 +543,12 @@ class WorkspaceWeek:
         codes = run.codes | {notice["code"] for notice in job["notices"]}
         assert codes == run.due_codes, f"{run.id} has the notices {codes}, not {run.due_codes}"
 
-    def _check_download(self, run: Run, before: Files, *, is_forced: bool) -> None:
-        """The laptop gets the shell's outputs. An edit that no run has seen stays or is kept."""
-        end = run.attempts[-1].end
-        outputs = below(self._project.outputs, end)
-        edits = dict(below(self._project.outputs, before).items() - self._downloads.items())
-        unseen = below(self._project.ignored, edits)
-        expected = before | outputs
-        for path, text in unseen.items():
-            if not is_forced and outputs.get(path) == self._downloads.get(path):
-                expected[path] = text
-            elif path in outputs:
-                copies = self._laptop.glob(f".jobd-replaced/*/{path}")
-                assert text in map(Path.read_text, copies), f"a download has destroyed your {path}"
-        for path in self._rest_of_replaced_runs(run, before, expected):
-            copies = self._laptop.glob(f".jobd-replaced/*/{path}")
-            assert expected.pop(path) in map(Path.read_text, copies), f"{path} is lost"
-            del self._downloads[path]
-        unlike = sorted(self._project.files().items() ^ expected.items())
-        assert not unlike, f"the laptop has other files than the shell: {unlike}"
-        self._own.you_change(path for path, _ in expected.items() ^ before.items())
-        self._downloads = {p: text for p, text in self._downloads.items() if p not in outputs}
-        self._downloads |= {path: text for path, text in outputs.items() if path in self._written}
-        self._runs_of |= dict.fromkeys(outputs.keys() & self._written, run.id)
-        if end.items() - outputs.items() - expected.items():
+    def _check_files(self, job_id: str, allowed: Allowed) -> None:
+        until(lambda: "./train.sh" in self._log(job_id, 1))
+        found = surprises(allowed, self._log(job_id, 1))
+        assert not found, f"{job_id} breaks the rule of your own files: it {', '.join(found)}"
+
+    def _check_download(self, run: Run, before: Files) -> None:
+        self._twin.check_download(run.id, last := run.attempts[-1], before)
+        if last.end.items() - self._project.files().items():
             self.differences.add(Difference.GET)
-
-    def _rest_of_replaced_runs(self, run: Run, before: Files, after: Files) -> list[str]:
-        """Return the unedited downloads that the shell has lost, and that a success takes away."""
-        changed = (path for path in self._runs_of.keys() & before if before[path] != after[path])
-        self._replaced |= {(folder_of(path), self._runs_of[path]) for path in changed}
-        if not (last := run.attempts[-1]).outcome.has_succeeded:
-            return []
-        replaced, self._replaced = self._replaced, set()
-        lost = dict(self._downloads.items() & before.items()).keys() - last.end.keys()
-        return [path for path in lost if (folder_of(path), self._runs_of.get(path)) in replaced]
-
-    def _check_artifacts(self, run: Run) -> None:
-        """Later runs haven't changed the artifacts of an earlier run."""
-        if self._api.job(run.id)["spec"].get("artifacts"):
-            self._tell("job", "download", run.id, "--to", str(self._top / "earlier"), code=0)
-            expected = below(self._project.outputs, run.attempts[-1].end)
-            assert files_in(self._top / "earlier") == expected, f"{run.id} has other artifacts"
-
-
-def _remove(path: Path) -> None:
-    if path.is_dir():
-        shutil.rmtree(path)
-    else:
-        path.unlink()
