@@ -5,6 +5,7 @@ The files that such a folder had before are no additions, and nor is a download 
 
 from __future__ import annotations
 
+import stat
 from collections.abc import Collection, Iterable, Iterator
 
 from actors.core.files.listing import FileEntry
@@ -46,4 +47,5 @@ def additions(local: LocalWorkspace, received: Received) -> Iterator[str]:
     """Yield the outermost paths that you have put into downloaded folders."""
     belongings = local.belongings
     known = {*received, *belongings.strangers} if belongings.downloaded else ()
-    return unknown_paths(local.folder, belongings.downloaded, known)
+    folders = (path for path, receipt in received.receipts.items() if stat.S_ISDIR(receipt.kind))
+    return unknown_paths(local.folder, belongings.downloaded, known, folders)

@@ -55,11 +55,16 @@ def _statuses(place: str) -> tuple[list[str], list[os.stat_result]]:
     return [os.urandom(8).hex()], [os.lstat(os.devnull)]
 
 
-def unknown_paths(top: Path, folders: Iterable[str], known: Collection[str]) -> Iterator[str]:
-    """Yield the outermost paths in some folders at or below which nothing is `known`."""
+def unknown_paths(
+    top: Path, folders: Iterable[str], known: Collection[str], entered: Iterable[str] = ()
+) -> Iterator[str]:
+    """Yield the outermost paths in some folders at or below which nothing is `known`.
+
+    A known folder stands for all of its contents, unless it is `entered` or has a known path.
+    """
     if not (left := [folder for folder in folders if _is_real_folder(top, folder)]):
         return
-    around = folders_of(known)
+    around = {*folders_of(known), *entered}
     while left:
         folder = left.pop()
         for path in (f"{folder}/{name}" for name in _names_in(top / folder) or ()):

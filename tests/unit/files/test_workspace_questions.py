@@ -243,6 +243,13 @@ def test_a_deleted_path_still_belongs_to_the_project(story, path, side, pair):
     assert (pair.theirs / path).read_text() == "new"
 
 
+def test_the_only_download_of_an_ignored_folder_arrives_under_its_new_name(pair):
+    pair.play(
+        f"{IGNORED_OUT}; run; job out/w=1 out/d/a=1; get r1; you out/d/a= out/d/b=1; run mine"
+    )
+    assert files_of(pair.theirs) == "out/d/b=1 out/w=1"
+
+
 def test_a_download_takes_back_a_deletion_that_no_run_has_made(pair):
     pair.play(f"{DOWNLOADED}; you out=; lost mine; get r1; run")
     assert files_of(pair.theirs) == "out/d/a=1 out/w=1"
