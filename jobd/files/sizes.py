@@ -7,6 +7,7 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import Final
 
+from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
 
 _NAMED: Final = 5
@@ -19,8 +20,7 @@ def files_text(files: int, size_bytes: int) -> str:
 
 def some_of(paths: Collection[str]) -> str:
     """Return the first few paths, and the number of the others."""
-    more = f" and {len(paths) - _NAMED:,} more" if len(paths) > _NAMED else ""
-    return ", ".join(sorted(paths)[:_NAMED]) + more
+    return first_few(sorted(paths), _NAMED)
 
 
 def from_here(path: Path | str) -> str:

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
+from actors.core.cluster.availability import is_up
 from actors.core.dag.definition import plan_of
 from actors.core.files.references import holders_of
-from actors.core.job.files.file_sets import is_up
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import TERMINAL

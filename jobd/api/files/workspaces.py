@@ -7,8 +7,8 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.cluster.availability import is_up
 from actors.core.disk.workspace_paths import PathDeletion, checked_paths
-from actors.core.job.files.file_sets import is_up
 from actors.core.job.files.workspace import (
     check_not_lost,
     find_workspace,

@@ -12,9 +12,9 @@ import pytest
 
 from actors import limits
 from actors.core import job
+from actors.core.cluster.availability import is_up
 from actors.core.deploy.definitions import owned
 from actors.core.job.apps.deployed import code_of, unchecked_deploy
-from actors.core.job.files.file_sets import is_up
 from actors.core.store.txn import Committed, Txn
 from actors.errors import Busy, NotFound
 from actors.model import keys

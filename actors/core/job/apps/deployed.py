@@ -24,7 +24,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.core.cluster.absence import obstacles
-from actors.core.job.files.file_sets import is_up
+from actors.core.cluster.availability import is_up
 from actors.core.job.origin.input import whole, with_input
 from actors.core.job.work import Work, is_queued
 from actors.core.python.own_keys import tagged_arguments

@@ -14,12 +14,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.cluster.availability import is_up
 from actors.core.files.references import drop, gain, holders_of
 from actors.core.job.caching import child_inputs
 from actors.core.job.caching.cache_key import differences, key_of, parts_of, secret_revisions
 from actors.core.job.children.inheritance import kept_datasets
 from actors.core.job.files.artifact_records import keep_artifacts
-from actors.core.job.files.file_sets import is_up
 from actors.core.job.files.missing_results import lacks_result
 from actors.core.job.origin.commits import with_commits
 from actors.core.job.output import keep_output

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from actors.core.cluster.availability import is_up
 from actors.core.files.datasets import as_seen, check_held, contents_of
 from actors.core.files.patterns import names_of
 from actors.core.files.references import drop, gain, holders_of
@@ -242,9 +243,3 @@ def lacking_bytes(view: View, spec: JobSpec, node: str) -> int:
     return sum(
         each.record.size_bytes for each in entries if each and node not in each.record.holders
     )
-
-
-def is_up(view: View, node: str) -> bool:
-    """Return whether a holder's session is up."""
-    session = view.get(keys.session(node))
-    return session is not None and session.record.state == "up"
