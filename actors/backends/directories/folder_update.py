@@ -94,12 +94,12 @@ class FolderUpdate:
             self._make_room(path)
         for path in going:
             self._delete(path)
+        folders = (path for path in moving if self._new[path] == FOLDER)
+        times = {path: (arrived / path).lstat().st_mtime_ns for path in folders}
         for path in moving:
             self._move(arrived, path)
-        for path in moving:
-            if self._new[path] == FOLDER:  # or `make` would take it for an up-to-date target
-                time_ns = (arrived / path).lstat().st_mtime_ns
-                os.utime(self._top / path, ns=(time_ns, time_ns), follow_symlinks=False)
+        for path, time_ns in times.items():  # or `make` would take it for an up-to-date target
+            os.utime(self._top / path, ns=(time_ns, time_ns), follow_symlinks=False)
         commit(self._folder, self._done(begun))
 
     # -- deciding

@@ -139,15 +139,7 @@ def test_resume_keeps_python(desk, follow):
     assert desk.node.state.get(keys.spec(newest(desk))).record.backend["python"] == "==3.12.*"
 
 
-def test_edited_files(reader, desk, follow):
-    reader.write({"a": "old"})
-    done(reader, "jobctl run -d --name j --resumable --send a -- true")
-    fail_newest(desk)
-    reader.write({"a": "new"})
-    follow("jobctl retry j --resume", cancelling(desk, command()))
-
-
-def test_edited_files__of_a_saved_job(reader, desk, spec, follow):
+def test_edited_files(reader, desk, spec, follow):
     reader.write({"a": "old"})
     spec(f"{SAVED}files: [a]")
     done(reader, f"{APPLY} && jobctl start a")

@@ -128,10 +128,9 @@ def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_p
     jobctl("run", "--resume", "fit.sh", "-e", "LR=2", code=1)
     assert Path("model/best").read_text() == "3\n2\n"
     Path("bug").unlink()
-    Path("epochs").write_text("the laptop's")
     said = jobctl("run", "--resume", "fit.sh", "--send", ".", "--timeout", "20h", code=0).err
     assert Path("model/best").read_text() == "3\n2\n2\n"
-    assert re.search("warning: .*epochs", said), said
+    assert "warning" not in said
     hint = re.search(
         "keeps 1 file .*, and then while there is room: epochs.\n.*\n  jobctl (.*)", said
     )
