@@ -116,7 +116,7 @@ def missing_programs() -> Iterator[Case]:
     for script in ("own.js", "hello.ts", "hello.wat"):
         yield run(script, RUN)
         yield run(f"--project . {script}")
-    for words in ("--get out own.js", "own.js argument", "--workspace . redis:7"):
+    for words in ("--get out own.js", "own.js argument"):
         yield run(words)
     yield from_file({"type": "js", "module": "go.js"}, setting("function:"))
     yield Case("jobctl run job.yaml", (RUN,), {"name": "greet", "shell": "true"})
@@ -174,8 +174,7 @@ def refusals() -> Iterator[Case]:
     yield run(f"--workspace . {sweep} -- echo {{n}}", RUN)
     yield from_file({"shell": "echo {n}", "workspace": "."}, RUN, words=sweep)
     yield run(f"--workspace . {sweep} -t python greet.py {{n}}", RUN)
-    for program in ("--image busybox echo {n}", "-t wasm hello.wat {n}"):
-        yield run(f"--workspace . {sweep} {program}")
+    yield run(f"--workspace . {sweep} -t wasm hello.wat {{n}}")
     dataset = {"type": "wasm", "module": "hello.wat", "files": [{"dataset": "words"}]}
     yield from_file(dataset, edit("`copy: true`", '"words"', '"words", copy: true'))
     yield run("--project . --extra gpu true", edit("leave them out", "--extra gpu", ""))

@@ -19,10 +19,8 @@ CASES = [
     run(f"{IMAGE} echo hello", RUN),
     run(f"--send hello.sh {IMAGE} sh hello.sh", RUN),
     run(f"{IN_IMAGE} --project . -- sh hello.sh", edit("(--send)", "--project", "--send")),
-    run(
-        f"{IN_IMAGE} --workspace . -- sh hello.sh",
-        edit("(--resumable)", "--workspace", "--resumable --send"),
-    ),
+    run(f"--workspace . {IMAGE} sh hello.sh", RUN),
+    run(f"{IN_IMAGE} --workspace . --sweep n=1,2 --wait echo {{n}}", RUN),
     run(f"{IN_IMAGE} --resumable --send words.txt 'test -e saved || ! touch saved'", RUN),
 ]
 
