@@ -124,6 +124,6 @@ def test_a_run_whose_files_no_longer_fit_names_the_line(disk, tmp_path):
         run(jobctl, f"mkdir ckpt; for n in 0 1 2 3; do {SAVE}; done")
         usage = shutil.disk_usage(disk)
         (disk / "game").write_bytes(bytes(usage.free - usage.total * 55 // 1000))
-        (tmp_path / "birds/code").write_text("v2")
+        (tmp_path / "birds/code").touch()  # only changed files need room
         jobctl(*printed_line(run(jobctl, "true", code=None).err), code=0)
         run(jobctl, "true")

@@ -128,15 +128,16 @@ def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_p
     jobctl("run", "--resume", "fit.sh", "-e", "LR=2", code=1)
     assert Path("model/best").read_text() == "3\n2\n"
     Path("bug").unlink()
+    Path("epochs").write_text("1\n")
     said = jobctl("run", "--resume", "fit.sh", "--send", ".", "--timeout", "20h", code=0).err
-    assert Path("model/best").read_text() == "3\n2\n2\n"
-    assert "warning" not in said
+    assert Path("model/best").read_text() == "1\n2\n"
+    assert re.search("warning: .*epochs", said), said
     hint = re.search(
-        "keeps 1 file .*, and then while there is room: epochs.\n.*\n  jobctl (.*)", said
+        "keeps 2 files .*, and then while there is room: .*epochs.\n.*\n  jobctl (.*)", said
     )
     assert hint, said
     jobctl(*hint[1].split(), "--to", "kept", code=0)
-    assert Path("kept/epochs").read_text() == "3\n2\n2\n"
+    assert [path.read_text() for path in Path("kept").glob(".jobd-replaced/*/epochs")] == ["3\n2\n"]
     assert (
         client.wait(jobctl("run", "-d", "--resume", "fit.sh", code=0).text.strip()).exit_code == 0
     )
