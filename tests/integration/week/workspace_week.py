@@ -91,7 +91,7 @@ class WorkspaceWeek:
         self._builds = self._random.choice([0.2, 0.5, 1]) if has_containers else None  # their share
         if has_containers:
             self._flags.append(f"--volume={outside}:{outside}")
-            self._add_dockerfile()
+        self._add_dockerfile()
         self._runs: list[Run] = []
         self._count = 0  # makes each label and each edit unique
         self._settings: list[str] = []  # the earlier versions
@@ -128,11 +128,12 @@ class WorkspaceWeek:
         self._twin.send("labels/")
         self.run("--node", self._nodes[0].name, "--send", "labels")
 
-    def _add_dockerfile(self) -> None:
+    def _add_dockerfile(self, *withheld: str) -> None:
         """The build copies the whole folder, except for the files that the project never gets."""
         private = filter(self._project.is_ignored, ["data/", "pick/", "model/best/", "results.csv"])
         dockerfile = f"FROM {IMAGE}\nWORKDIR /app\nCOPY . .\n"
-        write(self._laptop, {"Dockerfile": dockerfile, ".dockerignore": "\n".join(private)})
+        rules = "\n".join((*private, *withheld))
+        write(self._laptop, {"Dockerfile": dockerfile, ".dockerignore": rules})
 
     def _do(self, step: str) -> None:
         self.diary.append(f"-- {step}")
@@ -329,11 +330,13 @@ class WorkspaceWeek:
         """Change the labels while `.jobdignore` has them, and then send them again."""
         self._look()
         write(self._laptop, {".jobdignore": "labels/"})
+        self._add_dockerfile("labels/")  # a build follows only its own rules
         self._twin.withhold("labels/")
         self.correct_label()
         self.add_label()
         self._look()
         remove(self._laptop / ".jobdignore")
+        self._add_dockerfile()
         self._twin.withhold()
         self._look("--send", "labels")
 
