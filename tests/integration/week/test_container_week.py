@@ -6,9 +6,10 @@ import pytest
 
 from tests.cluster.cluster import DEFAULTS, running
 from tests.integration.containers.conftest import engine, started_engine  # noqa: F401
+from tests.integration.week.workspace_week import STOPS
 from tests.support.seeds import chosen_seeds
 
-_RICH_SEED = 0
+_RICH_SEED = 2  # this week has both kinds of image, and every kind of stop
 
 
 @pytest.fixture(scope="module")
@@ -26,4 +27,6 @@ def nodes(engine, tmp_path_factory):  # noqa: F811
 @pytest.mark.parametrize("seed", chosen_seeds() or [_RICH_SEED])
 @pytest.mark.timeout(600)
 def test_a_week_of_containers_goes_as_in_a_shell(seed, new_week):
-    new_week(seed, has_containers=True).play()
+    (week := new_week(seed, has_containers=True)).play()
+    if seed == _RICH_SEED:
+        assert week.stops.keys() == STOPS

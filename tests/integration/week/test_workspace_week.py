@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.integration.week.workspace_week import Difference
+from tests.integration.week.workspace_week import STOPS, Difference
 from tests.support.seeds import chosen_seeds
 
-_RICH_SEED = 0  # this week shows every difference
+_RICH_SEED = 3  # this week shows every difference and every kind of stop
 
 
 @pytest.mark.parametrize("seed", chosen_seeds() or [_RICH_SEED])
@@ -19,6 +19,7 @@ def test_a_week_in_a_workspace_goes_as_in_a_shell(seed, new_week):
     (week := new_week(seed)).play()
     if seed == _RICH_SEED:
         assert week.differences == set(Difference)
+        assert week.stops.keys() == STOPS
 
 
 @pytest.mark.parametrize("seed", chosen_seeds() or [0])

@@ -6,7 +6,7 @@ The twin also knows where a question is due, and tells `OwnFiles` what you and t
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from enum import IntEnum
 from pathlib import Path
 
@@ -105,12 +105,16 @@ class Twin:
         """Tell the oracle of your edits, whether or not JobD goes on to ask about them."""
         self._own.you_change([*self._edits(), *self._deletions()])
 
+    def choose_theirs(self, paths: Collection[str]) -> None:
+        there = self.files
+        self._own.you_choose({path: there.get(path) for path in (*paths, *_at(paths, there))})
+
     def receive(self, sides: Mapping[str, str]) -> None:
         """Repeat your changes in the shell, except where you have answered `theirs`."""
         there, yours = self.files, self._project.files()
         edits, deletions = self._edits(), self._deletions()
         kept = [path for path, side in sides.items() if side == "theirs"]
-        self._own.you_choose({path: there.get(path) for path in (*kept, *_at(kept, there))})
+        self.choose_theirs(kept)
         sent = {path: yours[path] for path in (*edits, *self._older) if path not in kept}
         deleted = {self._outermost_missing(path) for path in deletions}.difference(kept)
         given_up = [*sent, *_at(deleted, there)]

@@ -10,7 +10,7 @@ import re
 import shlex
 import shutil
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from enum import Enum
 from pathlib import Path
@@ -37,11 +37,14 @@ _IN_A_QUEUE = (
 _CHANGES = (*_IN_A_QUEUE, "edit_download")
 _EVERY_WEEK = (
     *("hold", "move", "download_older", "change_on_both_sides", "conflict_in_queue"),
-    *("cancel_answer", "download_to", "withhold", "make_room", "resume", "lose_mark"),
+    *("cancel_answer", "download_to", "withhold", "make_room", "lose_mark"),
+    *("resume", "resume_without_files"),
 )
 # The nodes share one engine, whose containers would outlive a power cut.
 _WITH_COMMANDS = ("reboot", "cancel", "queue_edits", "fill_disk", "run_without_get", "mistype")
 _SIDES = ("mine", "theirs")
+_WAYS = ("the printed line", "a flag for each path", "a terminal")
+STOPS = {*Doubt, "a resume", "a run's turn", *_SIDES, *_WAYS}  # their reasons, answers and ways
 _UNANSWERED = 76
 _PICKS = ("pick", "copy", "model/best")  # the places for --to
 
@@ -96,7 +99,7 @@ class WorkspaceWeek:
         self._count = 0  # makes each label and each edit unique
         self._settings: list[str] = []  # the earlier versions
         self._halfway: Files | None = None  # the node's files, while a run holds up the others
-        self.stops: Counter[str] = Counter()  # the questions, answers and ways of answering
+        self.stops: Counter[Doubt | str] = Counter()
         self.differences: set[Difference] = set()
         self.diary = [f"habits: {self._project.habits}, ignored: {self._project.ignored}"]
 
@@ -190,7 +193,7 @@ class WorkspaceWeek:
 
     def rename_download(self) -> None:
         if path := self._a_download():
-            path.rename(path.with_name(f"old-{self._label()}"))
+            _prune(path.rename(path.with_name(f"old-{self._label()}")))
 
     def _a_download(self) -> Path | None:
         """Choose a downloaded file, or one of its folders that no training needs."""
@@ -240,6 +243,21 @@ class WorkspaceWeek:
 
     def resume(self) -> None:
         self.run("--resume", self._runs[-1].id)
+
+    def resume_without_files(self) -> None:
+        """A resume that names no files asks about your edit. The next run brings it in any case."""
+        self._look()
+        self.edit()
+        self._twin.notice_changes()
+        command = ["sh", "nightly.sh", self._label(), "look"]
+        lines = self._refusal(["--resume", self._runs[-1].id, "--", *command], ["settings.sh"])
+        side = self._random.choice(_SIDES)
+        self.stops.update(["a resume", side])
+        if side == "mine":
+            self._twin.receive({})
+        else:
+            self._twin.choose_theirs(["settings.sh"])
+        self._check(self._note_run(*self._start(lines[side]), self._twin.allowed(), [command]))
 
     def move(self) -> None:
         self._nodes.reverse()
@@ -302,7 +320,7 @@ class WorkspaceWeek:
         assert all(word in job["detail"] for word in ("model/last", "--use mine", "--use theirs"))
         there = self._fetched(job_id, "--folder")
         assert there == self._twin.files, "a run has changed files before it failed"
-        self.stops["at its turn"] += 1
+        self.stops["a run's turn"] += 1
         self._look()
 
     def cancel_answer(self) -> None:
@@ -322,6 +340,7 @@ class WorkspaceWeek:
         place = self._random.choice(_PICKS)
         self._tell("job", "download", run.id, "--to", place, code=0)
         assert files_in(self._laptop / place) == below(self._project.outputs, run.attempts[-1].end)
+        _prune(self._laptop / place)
         self._twin.download_to(place)
         self._look()
         remove(self._laptop / place)
@@ -370,12 +389,15 @@ class WorkspaceWeek:
         assert (self._laptop / checkpoint / "weights").exists()
 
     def fill_disk(self) -> None:
-        """Only the worker has a small disk, and only if the test may mount one."""
-        if not any(node.data.is_mount() for node in self._nodes):
+        """Only the worker has a small disk, and only if the test may mount one.
+
+        A full disk loses its environments, so unpinned packages would come back in newer versions.
+        """
+        if self._has_packages or not any(node.data.is_mount() for node in self._nodes):
             return
         if not self._nodes[0].data.is_mount():
             self.move()
-        self.run()
+        self._look()
         self._tell("run", "--workspace=.", *self._flags, "--", "cp", "/dev/zero", "endless", code=1)
         until(lambda: "disk_full" in str(self._api.call("GET", "/nodes")))
         self._change_something(_CHANGES)
@@ -437,13 +459,16 @@ class WorkspaceWeek:
             commands.append(command)
         if side:
             flags, typed = (*flags, f"--use={side}"), dict.fromkeys(self._twin.doubts(), side)
-        yours = self._project.files()
-        job_id, ran, allowed = self._hand_in(self._words(*flags, "--", *commands[0]), typed)
+        words = self._words(*flags, "--", *commands[0])
+        return self._note_run(*self._hand_in(words, typed), commands)
+
+    def _note_run(self, job_id: str, ran: Ran, allowed: Allowed, commands: list[list[str]]) -> Run:
+        """Run a job's attempts in the shell."""
         codes = set(re.findall(r"\[(\w+)\]$", click.unstyle(ran.err), re.MULTILINE))
         attempts = [self._twin.run(words) for words in commands]
         self._runs.append(Run(job_id, allowed, attempts, self._twin.due_codes, codes))
         self._twin.due_codes = set()
-        if below(["data/"], yours).keys() - attempts[0].start.keys():
+        if below(["data/"], self._project.files()).keys() - attempts[0].start.keys():
             self.differences.add(Difference.IGNORED)
         return self._runs[-1]
 
@@ -461,7 +486,7 @@ class WorkspaceWeek:
         sides, keys = dict(sides), []
         if doubts:
             lines = self._refusal(words, doubts)
-            way = self._random.choice(["the printed line", "a flag for each path", "a terminal"])
+            way = self._random.choice(_WAYS)
             prompts = sorted({(doubt, folder_of(path)) for path, doubt in doubts.items()})
             chosen = {prompt: self._random.choice(_SIDES) for prompt in prompts}
             if way == "the printed line":
@@ -471,14 +496,14 @@ class WorkspaceWeek:
             if way == "a flag for each path":
                 words = [*(f"--use={side}:{path}" for path, side in sides.items()), *words]
             keys = list(chosen.values()) if way == "a terminal" else []
-            self.stops.update([way, *(f"{doubts[p].name} {side}" for p, side in sides.items())])
+            self.stops.update([way, *doubts.values(), *sides.values()])
             self.diary.append(f"you answer {sides} with {way}")
         self._twin.receive(sides)
         allowed = self._twin.allowed()
         with answering(*keys) if keys else nullcontext():
             return *self._start(words), allowed
 
-    def _refusal(self, words: list[str], doubts: Mapping[str, Doubt]) -> dict[str, list[str]]:
+    def _refusal(self, words: list[str], doubts: Collection[str]) -> dict[str, list[str]]:
         """Return the words of the line that a refusal prints for each answer."""
         newest, allowed = self._newest_job(), self._twin.allowed()
         ran = self._tell("run", *words)
@@ -555,3 +580,10 @@ class WorkspaceWeek:
         self._twin.check_download(run.id, last := run.attempts[-1], before)
         if last.end.items() - self._project.files().items():
             self.differences.add(Difference.GET)
+
+
+def _prune(top: Path) -> None:
+    """Delete the empty folders in a new path, because the twin copies only files."""
+    for folder in sorted(top.glob("**/"), reverse=True):
+        if not any(folder.iterdir()):
+            folder.rmdir()
