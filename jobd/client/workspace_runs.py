@@ -8,6 +8,7 @@ import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -69,7 +70,8 @@ def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> 
         if earlier.resumed and isinstance(spec, dict) and "workspace" in spec and has_project(spec):
             mention("the job continues in another folder's workspace, which gets these files")
         if earlier.resumed and _keeps_its_folder(sender.call, spec, earlier.resumed):
-            return with_resumed_sets(spec, start, sender.send, earlier, sender.answers)
+            shares = cache(partial(_leads_to, sender.call, earlier.resumed))
+            return with_resumed_sets(spec, start, sender.send, earlier, sender.answers, shares)
         return with_sets(spec, start, sender.send, earlier)
     if (mark := local.mark()) is None:
         mark = _former_mark(local, sender)
@@ -91,7 +93,7 @@ def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> 
     }
     seen = sender.seen if sender.seen and local.folder == Path.cwd() else {}
     if sender.is_dry_run:  # it asks nobody, and uses no stored set
-        alone = Cluster(lambda _: {}, False, lambda _: False, lambda: None)
+        alone = Cluster(lambda _: {}, False, lambda _: False, lambda: True)
         run = Run(alone, Answers({"": "theirs", **sender.answers.given}), seen, is_dry=True)
     else:
         run = Run(
@@ -109,6 +111,17 @@ def _keeps_its_folder(call: Call, spec: Any, resumed: str) -> bool:
     return bool(call(Ops.get_job(resumed))["spec"].get("checkpoint", {}).get("folder"))
 
 
+def _leads_to(call: Call, resumed: str, job_id: str) -> bool:
+    """Return whether a job is the resumed one, or was continued by it through other resumes."""
+    with suppress(Forbidden, NotFound):
+        while job_id and job_id < resumed:  # ids sort by time
+            job = call(Ops.get_job(job_id))
+            job_id = (
+                job.get("resumed_by") if job["spec"].get("checkpoint", {}).get("folder") else ""
+            )
+    return job_id == resumed
+
+
 def _cluster(
     call: Call, workspace_id: str, found: dict[str, Any] | None, *, is_new: bool
 ) -> Cluster:
@@ -117,19 +130,16 @@ def _cluster(
             return {file.path: HeldFile("missing", "missing") for file in files}
         return ask_workspace(call, workspace_id, files)
 
-    def check_upgraded() -> None:
+    def is_upgraded() -> bool:
         with suppress(Forbidden):
-            if call(Ops.get_cluster())["level"] < ANSWERS_SCHEMA:
-                raise Conflict(
-                    "a workspace can set a deleted download aside only once all nodes are upgraded",
-                    remedy="Until then, delete its copy with `jobctl workspace delete DIR PATH`.",
-                )
+            return bool(call(Ops.get_cluster())["level"] >= ANSWERS_SCHEMA)
+        return True
 
     return Cluster(
         ask=ask,
         is_idle=is_new or (found is not None and not found["runs"]),
         has_set=lambda digest: call(Ops.put_file_set(digest))["state"] == "stored",
-        check_upgraded=check_upgraded,
+        is_upgraded=is_upgraded,
     )
 
 

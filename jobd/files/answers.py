@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final, Literal, NamedTuple, TypeAlias, get_args
 
 from actors.errors import Conflict, InvalidInput
-from jobd.files.sizes import some_of
+from jobd.files.sizes import from_here, some_of
 
 Side = Literal["mine", "theirs"]
 Use: TypeAlias = "Side | Mapping[str, Side] | None"  # for all files, or by local path
@@ -23,10 +23,11 @@ class Question(NamedTuple):
     mine: str
     theirs: str
     paths: Collection[str] = ()
+    folder: Path = Path()  # at which the paths begin
 
     def stated(self) -> str:
-        """Return the fact with its paths."""
-        return self.fact.format(some_of(self.paths))
+        """Return the fact with its paths, written as an answer has to name them."""
+        return self.fact.format(some_of([from_here(self.folder / path) for path in self.paths]))
 
 
 class Unanswered(Conflict):
@@ -54,11 +55,18 @@ class Answers(NamedTuple):
         places = map(str, (folder / path, *(folder / path).parents, ""))
         return next((self.given[place] for place in places if place in self.given), None)
 
+    def for_paths(self) -> Answers:
+        """Return the answers without the one for all paths."""
+        return self._replace(given={path: side for path, side in self.given.items() if path})
+
     def settle(self, folder: Path, questions: Sequence[Question]) -> dict[str, Side]:
         """Return the answer for each path of the questions. Raises Conflict."""
         paths = (path for question in questions for path in question.paths)
         sides = {path: side for path in paths if (side := self.given_for(folder, path))}
-        left = (q._replace(paths=[p for p in q.paths if p not in sides]) for q in questions)
+        left = (
+            q._replace(paths=[p for p in q.paths if p not in sides], folder=folder)
+            for q in questions
+        )
         unanswered = [question for question in left if question.paths]
         if unanswered and self.prompt is None:
             raise self._refusal(unanswered)

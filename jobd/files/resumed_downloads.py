@@ -33,11 +33,19 @@ def with_resumed_sets(
     send: Callable[[Source], str],
     earlier: EarlierJobs,
     answers: Answers,
+    shares_folder: Callable[[str], bool],
 ) -> dict[str, Any]:
-    """Like `with_sets`, for a job that continues in an earlier job's folder. Raises Conflict."""
+    """Like `with_sets`, for a job that continues in an earlier job's folder. Raises Conflict.
+
+    `shares_folder` says whether a job has worked in that folder.
+    """
     sources: dict[str, Source] = {}
 
     def send_and_note(source: Source) -> str:
+        if source.build is not None:  # the job's folder has these, as a workspace would
+            downloads = earlier_downloads(source.path, earlier.artifacts_of(earlier.resumed))
+            own = frozenset(path for path, job_id in downloads.items() if shares_folder(job_id))
+            source = source._replace(build=source.build._replace(in_workspace=own))
         sources[digest := send(source)] = source
         return digest
 

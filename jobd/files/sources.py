@@ -342,7 +342,8 @@ def _notices(
     source: Source, selection: Selection, packed: Packed, ignore_file: str
 ) -> Iterator[Notice]:
     """Warn of the files that won't work in a job as they do here."""
-    if dangling := Links(packed.entries).dangling():
+    is_partial = source.chosen is not None or source.outputs.in_workspace  # others have the rest
+    if not is_partial and (dangling := Links(packed.entries).dangling()):
         text = f"the targets of these links aren't sent: {some_of(dangling)}"
         remedy = f"send the targets too, or leave the links out with {ignore_file}"
         yield Notice("link_target_not_sent", text, remedy)

@@ -51,6 +51,11 @@ class Selection(NamedTuple):
         return self._replace(left_out=left_out)
 
 
+def is_placeholder(path: str) -> bool:
+    """Return whether a file may only be there to keep its folder in Git, or to explain it."""
+    return bool(_PLACEHOLDER_OR_README.fullmatch(path.rpartition("/")[2]))
+
+
 def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
     """Return the contents of a folder without the ignored paths. Raises InvalidInput, TooLarge.
 

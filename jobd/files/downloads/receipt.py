@@ -20,6 +20,7 @@ class Choice(msgspec.Struct, frozen=True, array_like=True, gc=False):
     id: str
     stamp: str = ""
     differs: bool = False  # for certain
+    is_declined: bool = False  # you have answered `theirs`
 
 
 class Answer(msgspec.Struct, frozen=True, array_like=True, gc=False):

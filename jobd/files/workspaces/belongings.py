@@ -31,6 +31,9 @@ class Belongings(msgspec.Struct):
     downloaded: list[str] = []  # whole folders
     strangers: list[str] = []  # paths in those folders that are neither downloads nor additions
     vacated: list[str] = []  # deleted files outside all those paths, which you may create anew
+    built: dict[str, int] = {}  # the times of the ignored files that only the last build has got
+    kept: list[str] = []  # deleted paths that the workspace keeps for your answer
+    answered: list[str] = []  # the paths of the last questions
     # Each run repeats these deletions, because the run that brought them may never have started.
     gone: list[str] = []
     given_up: dict[str, str] = {}  # the id of each answer, until a run has acted on it
@@ -38,6 +41,12 @@ class Belongings(msgspec.Struct):
     def doubt_deletions(self) -> None:
         """Let the next run ask before it deletes any file, as it does for an ignored file."""
         self.files, self.ignored = [], [*self.ignored, *self.files]
+
+    def doubt_again(self, paths: Collection[str]) -> None:
+        """Withdraw the answers about some deleted paths."""
+        self.ignored += paths
+        self.kept = [path for path in self.kept if path not in paths]
+        self.given_up = {path: id_ for path, id_ in self.given_up.items() if path not in paths}
 
     def forget(self, tops: Collection[str]) -> None:
         """Stop counting some paths, and all below them."""

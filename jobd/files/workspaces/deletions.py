@@ -11,6 +11,7 @@ from itertools import accumulate
 from typing import Final
 
 from actors.core.files.nesting import folders_of, is_inside
+from actors.errors import Conflict
 from actors.model.workspace_files import HeldFile
 from jobd.files.answers import Answers, Side
 from jobd.files.downloads.receipt import new_id
@@ -90,16 +91,27 @@ class Deletions:
                 doubts.append(top)
         return doubts
 
+    def _delete_for_good(self, tops: Collection[str], sides: Mapping[str, Side]) -> None:
+        """The previous release's nodes set nothing aside, but they delete under a named path."""
+        if answered := sides.keys() & tops:
+            raise Conflict(
+                f"the workspace can set {some_of(answered)} aside only once all nodes are upgraded",
+                remedy="Until then, delete its copy with `jobctl workspace delete DIR PATH`.",
+            )
+        self._belongings.delete([path for top in tops for path in self._files[top]])
+
     def settle(
-        self, sides: Mapping[str, Side], answers: Answers, check_upgraded: Callable[[], None]
+        self, sides: Mapping[str, Side], answers: Answers, is_upgraded: Callable[[], bool]
     ) -> None:
         """Note the deletions that runs have to make, and forget the deleted paths."""
         folder, tops = self._project.folder, self._files.keys()
         answered = {top: sides.get(top) or answers.given_for(folder, top) for top in tops}
         mine = [top for top in tops - self._gone_there if answered[top] != "theirs"]
-        if any(not self._downloads.isdisjoint(self._files[top]) for top in mine):
-            check_upgraded()
+        if mine and not is_upgraded():
+            self._delete_for_good(mine, sides)
         self._belongings.given_up |= dict.fromkeys(mine, new_id())
+        kept = (path for path in self._belongings.kept if self._project.absences.outermost(path))
+        self._belongings.kept = sorted({*kept, *(tops - self._gone_there)}.difference(mine))
         for path in (path for files in self._files.values() for path in files):
             self._received.forget(path)
         plain = sorted(path for path in self._plain if not is_inside(tops, path))
@@ -108,3 +120,15 @@ class Deletions:
         if files := [path for path in plain if path not in self._folders]:
             count = f"{len(files):,} files" if len(files) > 1 else "1 file"
             mention(f"the run deletes {count} in the workspace: {some_of(files)}")
+
+
+def save_from_mounts(project: ProjectPaths, mounts: Collection[str]) -> None:
+    """A dataset or a volume deletes the sent files at its place, so set aside those you lack."""
+    belongings = project.belongings
+    for mount in mounts:
+        covered = (path for path in belongings.ignored if is_inside({mount}, path))
+        has_kept = any(is_inside({mount}, path) for path in belongings.kept)
+        if has_kept or any(map(project.absences.outermost, covered)):
+            belongings.given_up[mount] = new_id()
+            belongings.kept = [p for p in belongings.kept if not is_inside({mount}, p)]
+            belongings.vacate([mount])

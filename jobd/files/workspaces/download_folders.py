@@ -1,6 +1,7 @@
 """Follow the folders that you download as a whole, because your additions there are sent.
 
 The files that such a folder had before are no additions, and nor is a download with `--to`.
+A folder with files of the project itself, such as `src`, keeps Git's rules.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from actors.core.files.listing import FileEntry
 from actors.core.files.nesting import folders_of, is_inside
+from jobd.files.choosing.selection import is_placeholder
 from jobd.files.downloads.received import Received
 from jobd.files.workspaces.listing import unknown_paths
 from jobd.files.workspaces.local_workspace import LocalWorkspace
@@ -23,9 +25,13 @@ def take_folders(
 ) -> None:
     """Note the folders of a download that are at or below its `whole_paths`."""
     belongings, folders = local.belongings, folders_of(entry.path for entry in entries)
-    outermost = {folder for folder in folders if "/" not in folder} if "" in whole_paths else ()
     known = set(belongings.downloaded)
-    new = sorted(f for f in folders & {*whole_paths, *outermost} if not is_inside(known, f))
+    folders = {f for f in folders if "" in whole_paths or is_inside(whole_paths, f)}
+    if not (folders := {folder for folder in folders if not is_inside(known, folder)}):
+        return
+    sent = (path for path in belongings.files if path not in received and not is_placeholder(path))
+    folders -= folders_of(path for path in sent if (local.folder / path).is_file())
+    new = sorted(folder for folder in folders if folder.rpartition("/")[0] not in folders)
     if not new:
         return
     strangers = unknown_paths(local.folder, new, {*received, *known})

@@ -104,12 +104,12 @@ class Absences:
     def __init__(self, place_of: Callable[[str], Path], outside: Container[str]) -> None:
         self._names_in = cache(lambda folder: _names_in(place_of(folder)))
         self._of_folder = cache(self.outermost)
-        self._outside = outside
+        self._place_of, self._outside = place_of, outside
 
     def outermost(self, path: str) -> str:
         """Return the first part of a path that is missing, or "" if the path is there."""
         if not path or path in self._outside:
-            return ""
+            return "" if not path or os.path.exists(self._place_of(path)) else path  # noqa: PTH110
         parent, _, name = path.rpartition("/")
         if outer := self._of_folder(parent):
             return outer

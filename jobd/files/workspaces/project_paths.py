@@ -50,8 +50,6 @@ class ProjectPaths:
         for place, named in list(known.items()):
             if named.source and os.path.lexists(self.folder / place):  # the project's own wins
                 del known[place]
-            elif named.source and not os.path.exists(named.source):  # noqa: PTH110 - never raises
-                self.belongings.forget([place])
         for place, path in self.named.items():
             is_own = os.path.realpath(self.folder / place) == str(path)
             source = b"" if is_own else os.fsencode(path)
@@ -80,10 +78,11 @@ class ProjectPaths:
         return bool(self._rules.outermost_left_out(path, is_a_folder))
 
     def _reason(self, path: str, is_a_folder: bool) -> str:
-        if top := innermost(path, self.belongings.named):
-            is_outside = top in self._outside and is_in_credentials(self._outside[top])
-            if is_outside or (path == top and self._rules.hides_credentials(top, is_a_folder)):
-                return CREDENTIALS
+        outside = self._outside.get(innermost(path, self._outside))
+        if (outside and is_in_credentials(outside)) or self._rules.hides_credentials(
+            path, is_a_folder
+        ):
+            return CREDENTIALS
         return self._rules.reason_to_withhold(path, is_a_folder)
 
     def fingerprint(self, place: str) -> Fingerprint:
@@ -121,9 +120,9 @@ class ProjectPaths:
                 self.belongings.delete(
                     [p for p in self.belongings.ignored if is_inside({place}, p)]
                 )
-                mention(f"{place} has changed and may contain credentials, so only --send sends it")
+                mention(f"the run deletes the old {place} there, as new credentials need --send")
             else:
-                mention(f"the workspace keeps its old {place}, which is no longer sent unasked")
+                mention(f"your changes to {place} stay here unless you add --send")
 
     def follow_ignored_folders(self, files: Collection[str]) -> None:
         """Name the folders that Git has come to ignore, given the project's present `files`."""

@@ -8,12 +8,17 @@ Rules:
   the download of an older version, and about an edit that would replace a version that you have
   never downloaded. If the node can't tell yet, it checks the last two at the run's turn.
 - The answer `mine` holds until a run has acted on it. `theirs` holds until you change the file.
+- An answer for a path replaces an earlier answer. One for all paths replaces only the last answers,
+  and only if no question is open, because it may be meant for another file.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from typing import Final, NamedTuple
+
+from msgspec.structs import replace
 
 from actors.core.files.nesting import is_inside
 from actors.core.files.workspace_update import Download, LocalChanges
@@ -24,12 +29,13 @@ from jobd.files.sizes import some_of
 from jobd.files.workspaces.deletions import Deletions
 from jobd.files.workspaces.download_states import Downloads
 from jobd.files.workspaces.project_paths import ProjectPaths
+from jobd.files.workspaces.second_thoughts import withdraw_answers
 from jobd.files.workspaces.workspace_downloads import Ask
 from jobd.notices import mention
 
 _DELETED: Final = Question(
     "you have deleted or renamed {}, which the workspace still has",
-    "let the workspace set its copy aside too",
+    "continue without the workspace's copy",
     "keep using the workspace's copy",
 )
 _OLDER: Final = Question(
@@ -45,20 +51,44 @@ _BOTH_CHANGED: Final = Question(
 class Cluster(NamedTuple):
     """`is_idle` means that no run is due. `has_set` keeps a set if the cluster has all of it.
 
-    `check_upgraded` raises Conflict if some node can't act on an answer.
+    `is_upgraded` returns whether all nodes can set a deleted path aside.
     """
 
     ask: Ask
     is_idle: bool
     has_set: Callable[[str], bool]
-    check_upgraded: Callable[[], None]
+    is_upgraded: Callable[[], bool]
 
 
-class Review:
-    """Creating it asks the node and then you, but only if a file is in doubt. Raises Conflict.
+def reviewed(
+    project: ProjectPaths,
+    downloads: Downloads,
+    is_replaced: Callable[[str], bool],
+    cluster: Cluster,
+    answers: Answers,
+) -> Review:
+    """Ask the node and then you, but only if a file is in doubt. Raises Conflict.
 
     A path `is_replaced` if the run has another job's artifacts, a dataset or a volume there.
     """
+    belongings, last = project.belongings, set(project.belongings.answered)
+    look = partial(Review, project, downloads, is_replaced, cluster, answers)
+    if (for_paths := answers.for_paths()).given:
+        withdraw_answers(belongings, downloads, partial(for_paths.given_for, project.folder))
+    review = look()
+
+    def for_last(path: str) -> Side | None:
+        return answers.given_for(project.folder, path) if path in last else None
+
+    is_free = "" in answers.given and not review.has_questions()
+    if is_free and withdraw_answers(belongings, downloads, for_last):
+        review = look()
+    review.settle()
+    return review
+
+
+class Review:
+    """The doubts about one run. Creating it asks the workspace's node."""
 
     def __init__(
         self,
@@ -71,12 +101,11 @@ class Review:
         self._project, self._downloads, self._answers = project, downloads, answers
         self._received, self._receipts = downloads.received, downloads.received.receipts
 
-        def counts(path: str) -> bool:
-            return not (is_replaced(path) or project.is_withheld(path))
-
+        self._cluster, self._is_replaced = cluster, is_replaced
+        counts = self._counts
         deletions = Deletions(project, downloads.received, downloads.deleted, is_replaced)
         edits = [path for path in downloads.yours if not downloads.side_of(path) and counts(path)]
-        choices = [p for p in downloads.unchanged if self._receipts[p].choice and counts(p)]
+        choices = [p for p in downloads.unchanged if self._is_open_choice(p) and counts(p)]
         named = [path for path in downloads.unchanged if is_inside(project.named, path)]
         questions = {path: AskedFile(path) for path in (*deletions.asked(), *named)}
         questions |= {path: self._receipts[path].as_asked(path) for path in (*edits, *choices)}
@@ -89,18 +118,34 @@ class Review:
         older = [path for path in choices if self._is_older(path)]
         both_changed = self._both_changed(edits, cluster.ask)
         foreign = [path for path in both_changed if self._received.job_of(path) is not None]
-        doubts = [
+        self._deletions, self._edits, self._choices = deletions, edits, choices
+        self._questions = [
             _DELETED._replace(paths=deletions.in_doubt(self._held, is_idle=cluster.is_idle)),
             _OLDER._replace(paths=[*older, *foreign]),
             _BOTH_CHANGED._replace(paths=set(both_changed).difference(foreign)),
         ]
-        sides = answers.settle(project.folder, doubts)
 
-        deletions.settle(sides, answers, cluster.check_upgraded)
-        self._settle_choices(choices, sides)
-        self._settle_edits(edits, sides)
-        if adopted := {p: self._receipts[p].job_id for p in downloads.adopted if counts(p)}:
-            mention(f"the workspace gets your download of {with_jobs(adopted)}")
+    def has_questions(self) -> bool:
+        """Return whether any file needs an answer."""
+        return any(question.paths for question in self._questions)
+
+    def settle(self) -> None:
+        """Get the answers, and note what follows from them. Raises Conflict."""
+        sides = self._answers.settle(self._project.folder, self._questions)
+        self._deletions.settle(sides, self._answers, self._cluster.is_upgraded)
+        self._settle_choices(self._choices, sides)
+        self._settle_edits(self._edits, sides)
+        if sides:
+            self._project.belongings.answered = list(sides)
+        adopted = filter(self._counts, self._downloads.adopted)
+        if jobs := {path: self._receipts[path].job_id for path in adopted}:
+            mention(f"the workspace gets your download of {with_jobs(jobs)}")
+
+    def _counts(self, path: str) -> bool:
+        return not (self._is_replaced(path) or self._project.is_withheld(path))
+
+    def _is_open_choice(self, path: str) -> bool:
+        return (choice := self._receipts[path].choice) is not None and not choice.is_declined
 
     def _is_missing(self, path: str) -> bool:
         return path in self._held and self._held[path].there == "missing"
@@ -123,11 +168,17 @@ class Review:
         for path, held in ((path, self._held[path]) for path in edits if path in self._held):
             if held.received == self._downloads.contents(path):
                 self._downloads.answer(path, "mine")
-            elif held.there == "written" and (held.differs or not self._has_base(path)):
+            elif self._may_lose(path, held) and (held.differs or not self._has_base(path)):
                 suspects.append(self._downloads.yours[path])
         files = [AskedFile(e.path, e.chunks, e.size_bytes, e.target) for e in suspects]
         compared: Mapping[str, HeldFile] = ask(files) if files else {}
         return [path for path, held in compared.items() if held.differs]
+
+    def _may_lose(self, path: str, held: HeldFile) -> bool:
+        """A sent version counts too if you prefer it to a download that you haven't edited."""
+        if held.there == "sent" and self._side_of(path, {}) == "theirs":
+            return self._received.job_of(path) is not None
+        return held.there == "written"
 
     def _has_base(self, path: str) -> bool:
         return self._receipts[path].chunks is not None
@@ -146,13 +197,13 @@ class Review:
                 mine.append(path)
             elif side or path in self._lost:
                 absent += [] if side or is_inside(self._project.named, path) else [path]
-                self._received.change(path, choice=None)
+                self._received.change(path, choice=replace(choice, is_declined=True))
             else:
                 asked = self._receipts[path].as_asked(path)
                 self._unchecked.append(Download(asked, choice.id, choice.stamp))
         self._downloads.take(mine)
         if absent:
-            mention(f"the workspace no longer has your download of {some_of(absent)}; add --send")
+            mention(f"the workspace no longer has {some_of(absent)}; --send brings your download")
 
     def _settle_edits(self, paths: Iterable[str], sides: Mapping[str, Side]) -> None:
         for path in paths:

@@ -24,13 +24,17 @@ from jobd.files.downloads.received import Received
 from jobd.files.downloads.sent_sets import stored_listing
 from jobd.files.local_paths import entries_with
 from jobd.files.outputs import EarlierJobs, incoming_artifacts
+from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located, with_sets
+from jobd.files.workspaces.built_paths import note_build, take_changed
+from jobd.files.workspaces.deletions import save_from_mounts
 from jobd.files.workspaces.download_folders import additions
 from jobd.files.workspaces.download_states import Downloads
 from jobd.files.workspaces.ignored_sets import LABEL, IgnoredSets
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from jobd.files.workspaces.project_paths import ProjectPaths
-from jobd.files.workspaces.workspace_review import Cluster, Review
+from jobd.files.workspaces.workspace_review import Cluster, reviewed
+from jobd.notices import mention
 
 
 class Run(NamedTuple):
@@ -56,6 +60,8 @@ def with_workspace_sets(
     """
     places = ((place, path) for path, place in located(job, start.absolute()))
     named = {place: path for place, path in places if place and not place.startswith("/")}
+    if job.get("type") == "command":
+        take_changed(local)
     project, received = ProjectPaths(local, named), Received(local.folder)
     receipts = dict(received.receipts)
     mounts, artifacts = _mounts(job), Patterns(incoming_artifacts(job, earlier))
@@ -64,7 +70,8 @@ def with_workspace_sets(
     def is_replaced(path: str) -> bool:
         return is_inside(mounts, path) or artifacts.covers(path)
 
-    review = Review(project, downloads, is_replaced, run.cluster, run.answers)
+    review = reviewed(project, downloads, is_replaced, run.cluster, run.answers)
+    save_from_mounts(project, mounts)
     project.end_withheld()
     unsent = review.unsent()
     ignored = IgnoredSets(project, unsent, mounts, send, run.cluster.has_set)
@@ -83,7 +90,7 @@ def with_workspace_sets(
         yield from project.find(additions(local, received), with_contents=True)
 
     entries = ignored.entries(files | others, loose)
-    project.belongings.note_sent(files, others | ignored.paths)
+    _note_sent(local, job, files, others | ignored.paths, ignored.paths - downloads.yours.keys())
     if not run.is_dry:
         local.save()
         if received.receipts != receipts:
@@ -97,6 +104,17 @@ def with_workspace_sets(
         own_downloads=frozenset(unsent if job.get("type") == "container" else ()),
     )
     return with_changes(_with_entries(job, entries), changes, send)
+
+
+def _note_sent(
+    local: LocalWorkspace, job: dict[str, Any], files: set[str], others: set[str], unasked: set[str]
+) -> None:
+    """Note a run's paths, and name those that it sends `unasked` for the first time."""
+    belongings = local.belongings
+    if new := unasked.difference(belongings.ignored):
+        mention(f"the run gets {some_of(new - folders_of(new))} too, although Git ignores that")
+    belongings.note_sent(files, others)
+    note_build(local, job, {*files, *belongings.ignored} if job.get("build") else ())
 
 
 class _Sent:
@@ -114,7 +132,10 @@ class _Sent:
         self._own: set[str] = set()  # digests
 
     def send(self, source: Source) -> str:
-        source = _without(source, self._project.folder, self._unsent)
+        unsent = self._unsent
+        if source.build is not None:  # you may have named a download because the build needs it
+            unsent = [path for path in unsent if not is_inside(self._project.named, path)]
+        source = _without(source, self._project.folder, unsent)
         place = self._places.get(source.path)
         if place is None or source.build is not None:
             digest = self._send(source)

@@ -242,10 +242,19 @@ def test_a_resume_keeps_its_build_until_the_folder_is_sent_again(node, tmp_path)
     jobctl = Laptop(node, tmp_path)
     jobctl("run", "--name=fix", "--checkpoint", "--build=.", "--set=build.args.A=a", code=1)
     (tmp_path / "code").write_text("new")
-    kept = jobctl("run", "--resume=fix", code=1)
-    assert kept.text == "a old\n"
-    assert "yours differ: code" in kept.err and "--resume fix --build ." in kept.err
-    assert jobctl("run", "--resume=fix", "--build=.", code=1).text == "a new\n"
+    assert "you have changed code" in jobctl("run", "--resume=fix", code=76).err
+    assert jobctl("run", "--resume=fix", "--use=theirs", code=1).text == "a old\n"
+    assert jobctl("run", "--resume=fix", "--use=mine", code=1).text == "a new\n"
+
+
+def test_a_resume_s_build_omits_the_results_of_the_jobs_that_it_continues(node, tmp_path) -> None:
+    jobctl = Laptop(node, project(tmp_path, "WORKDIR /app\nCOPY . ."))
+    flags = "--build=.", "--get=out"
+    jobctl("run", "--name=long", "--resumable", *flags, "mkdir out; echo 1 >out/1", code=0)
+    for number in (2, 3):
+        ran = jobctl("run", "--resume=long", *flags, f"cat out/*; echo {number} >out/{number}")
+        assert "warning" not in ran.err
+    assert ran.text == "1\n2\n"
 
 
 def test_a_resume_replaces_a_shell_line_with_its_shell(node, tmp_path) -> None:

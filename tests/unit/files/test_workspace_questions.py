@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from actors.errors import InvalidInput
+from actors.errors import Conflict, InvalidInput
 from jobd.files.answers import Answers, Question, Unanswered, by_path
+from jobd.files.workspaces.local_workspace import LocalWorkspace
 from tests.support.tables import table
 from tests.unit.files.workspace_pair import (
     DOWNLOADED,
@@ -92,6 +93,13 @@ QUESTIONS = {
         "deleted or renamed lib/a,",
         "lib/a=1 lib/b=1",
         "lib/b=1",
+        "lib/a=1",
+    ),
+    "or all of that folder": (
+        "you ../lib/a=1; run ../lib; you ../lib=",
+        "renamed lib,",
+        "lib/a=1",
+        "",
         "lib/a=1",
     ),
     "an older run's download": (
@@ -181,6 +189,33 @@ def test_your_version_holds(story, question, theirs, mine, aside, answering, pai
 def test_the_version_of_the_workspace_holds(story, question, theirs, mine, aside, answering, pair):
     assert not pair.play(f"{story}; {answering} theirs; run; run").refusal
     assert files_of(pair.theirs) == theirs and not pair.notices
+
+
+@table(QUESTIONS)
+def test_you_can_try_the_other_answer(story, question, theirs, mine, aside, pair):
+    assert files_of(pair.play(f"{story}; lost mine; run theirs").theirs).endswith(theirs)
+    assert not pair.play("run mine").refusal
+    found = files_of(pair.theirs).removesuffix("data/")  # the first answer has kept that folder
+    assert (found, set_aside_in(pair.theirs)) == (mine, aside)
+
+
+def test_only_an_answer_for_its_path_changes_an_older_answer(pair):
+    pair.play(f"{SENT_DATA}; job out/w=1; get r1; you data=; run theirs; you out=")
+    assert files_of(pair.play("run mine; run mine").theirs) == "data/a=1 data/b=1"
+    assert not files_of(pair.play("run mine:data").theirs)
+
+
+def test_a_question_names_its_paths_from_the_current_folder(pair, monkeypatch):
+    monkeypatch.chdir(pair.mine.parent)
+    assert "renamed mine/out/w," in pair.play(f"{DOWNLOADED}; you out/w=; run").refusal
+
+
+def test_a_node_of_the_previous_release_deletes_only_under_a_named_path(pair):
+    pair.play(f"{SENT_DATA}; you data/a=").is_upgraded = False
+    with pytest.raises(Conflict, match="once all nodes are upgraded"):
+        pair.play("run mine")
+    pair.play("run data")
+    assert LocalWorkspace(pair.mine).belongings.gone == ["data/a"]
 
 
 NO_DOUBTS = {
@@ -302,7 +337,7 @@ def test_a_terminal_gets_one_prompt_for_each_folder(pair):
 def test_many_folders_share_one_prompt(tmp_path):
     prompts, question = [], Question("{}", "", "", list("abcde"))
     Answers(prompt=lambda it: prompts.append(it) or "mine").settle(tmp_path, [question])
-    assert prompts == [question]
+    assert [prompt.paths for prompt in prompts] == [question.paths]
 
 
 def test_a_program_is_told_both_answers(tmp_path):

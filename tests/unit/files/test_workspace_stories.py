@@ -99,7 +99,11 @@ __all__ = ["pair"]
             "",
         ),
         "until the project has its own": ("you ../f=1; run ../f; you f=2 ../f=3; run", "f=2", ""),
-        "or it is gone": ("you ../f=1; run ../f; you ../f=; run", "f=1", ""),
+        "even after its absence": (
+            "you ../f=1; run ../f; you ../f=; run theirs; you ../f=2; run",
+            "f=2",
+            "",
+        ),
         ".jobdignore ends that, and deletes nothing": (
             f"{SENT_DATA}; you .jobdignore=data data/a=2 data/b= data/c=1; run",
             "data/a=1 data/b=1",
@@ -129,7 +133,7 @@ __all__ = ["pair"]
             "",
         ),
         "new credentials among your data stay here": (
-            f"{SENT_DATA}; you data/k.pem=1 data/secrets.json=1; run",
+            f"{SENT_DATA}; you data/k.pem=1 data/secrets.json=1 data/kaggle.json=1; run",
             "data/a=1 data/b=1",
             "",
         ),
@@ -156,6 +160,17 @@ __all__ = ["pair"]
         "but the files that its folder had before stay here": (
             f"{IGNORED_OUT} out/raw/a=1 out/old=1; {DOWNLOADED}; you out/old=2 out/raw/b=1; run",
             "out/d/a=1 out/w=1",
+            "",
+        ),
+        "a folder with your own code keeps Git's rules": (
+            "you .gitignore=*.db out/code=1; run; job out/w=1 out/d/a=1; get r1; "
+            "you out/a.db=1 out/d/b.db=1; run",
+            "out/code=1 out/d/a=1 out/d/b.db=1 out/w=1",
+            "",
+        ),
+        "a placeholder is no code": (
+            "you .gitignore=*.db out/README=1; run; job out/w=1; get r1; you out/a.db=1; run",
+            "out/README=1 out/a.db=1 out/w=1",
             "",
         ),
         "a single download doesn't bring its neighbours": (
@@ -241,14 +256,39 @@ def test_a_path_that_the_workspace_has_lost_is_named_once(pair):
     assert not pair.play("run").said
 
 
+def test_a_link_to_a_download_gets_no_warning(pair):
+    assert not pair.play(f"{DOWNLOADED}; you out/latest->w; run").notices
+
+
+@pytest.mark.parametrize("story", ["you data=; run theirs", "you .jobdignore=data data=; run"])
+def test_a_volume_sets_aside_the_data_that_only_the_workspace_has(story, pair):
+    pair.play(f"{SENT_DATA}; {story}").keys = {"volumes": ["cache:data"]}
+    assert set_aside_in(pair.play("run").theirs) == "data/a=1 data/b=1"
+    assert not pair.play("job data/new=1; run").notices
+
+
+def test_a_command_gets_your_changes_to_the_ignored_files_of_a_build(pair):
+    pair.keys = {"type": "container", "build": {"context": "."}}
+    pair.play(
+        "you .gitignore=*.bin Dockerfile=FROM a.bin=1 b.bin=1 c.bin=1; run; job a.bin=1 c.bin=1"
+    )
+    pair.keys = {}
+    assert "renamed c.bin," in pair.play("you a.bin=2 c.bin=; run").refusal
+    assert files_of(pair.play("run mine").theirs, "*.bin") == "a.bin=2"
+
+
 def test_an_edit_of_a_download_gets_no_warning(pair):
     assert not pair.play(f"{DOWNLOADED}; you out/w=2; run").said
 
 
 @table(
     {
-        "credentials": ("you k.pem=1; run k.pem; you k.pem=2", "only --send sends it"),
-        "a path in .jobdignore": (f"{SENT_DATA}; you .jobdignore=data data/a=2", "its old data"),
+        "credentials": ("you k.pem=1; run k.pem; you k.pem=2", "deletes the old k.pem"),
+        "a path in .jobdignore": (
+            f"{SENT_DATA}; you .jobdignore=data data/a=2",
+            "changes to data stay here",
+        ),
+        "an ignored addition": (f"{SENT_DATA}; you data/d/c=1", "gets data/d/c too"),
         "a foreign download": ("run; get x out/w=x", "gets your download of out/w"),
         "an old checkpoint": ("run; job out/w=1; run; job out/w=; get r1", "no longer has"),
     }

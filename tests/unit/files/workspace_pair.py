@@ -77,7 +77,8 @@ def pair(tmp_path, monkeypatch):
     monkeypatch.setattr(sent_files, "sync_file_system", go_on)
     monkeypatch.setattr(os, "fsync", go_on)
     monkeypatch.setattr(time, "sleep", go_on)
-    return Pair(tmp_path)
+    monkeypatch.chdir((made := Pair(tmp_path)).mine)
+    return made
 
 
 class Pair:
@@ -91,6 +92,7 @@ class Pair:
         self._chunks, self._sets, self._jobs = {}, {}, {}
         self._seconds = count(10**9)  # every change gets its own time
         self.is_away, self._queue, self.prompt = False, [], None
+        self.is_upgraded, self.keys = True, {}  # further keys of each job
         self.notices, self.facts, self.refusal = [], [], ""
         self.read, self.spared = [], set()  # the last run's sources, by the client and the node
 
@@ -151,8 +153,10 @@ class Pair:
         given = {path and str(self.mine / path): side for path, side in use.items()}
         paths = [flag for flag in flags if not flag.startswith(SIDES)]
         files = [{"job": flag} if flag in self._jobs else flag for flag in paths]
-        job = {"type": "command", "files": [".", *files], "workspace": {"id": ID}}
-        cluster = Cluster(self._ask, not self._queue, self._sets.__contains__, go_on)
+        job = {"type": "command", "files": [".", *files], "workspace": {"id": ID}} | self.keys
+        cluster = Cluster(
+            self._ask, not self._queue, self._sets.__contains__, lambda: self.is_upgraded
+        )
         earlier, self.notices, self.read = EarlierJobs(lambda _: ["out"]), [], []
         run, self.refusal = Run(cluster, Answers(given, self.prompt)), ""
         with collecting_facts() as self.facts, reporting_to(self.notices.append):

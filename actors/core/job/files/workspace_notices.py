@@ -12,8 +12,7 @@ def replaced_notice(paths: Sequence[str], place: str) -> Notice:
     """Return the notice about the files that a lasting folder has given up for yours."""
     return Notice(
         "workspace_files_replaced",
-        f"your changes have replaced {named_paths(paths)} on the node, where the earlier version "
-        f"is now in {place}",
+        f"this job has set aside the node's {named_paths(paths)}, which is now in {place} there",
         f"to get it, run a job with `--get {place}`",
     )
 
