@@ -66,7 +66,8 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     if outputs.in_workspace and (ignored := selection.left_out.get(IGNORED)):
         downloads = set(outputs.in_workspace)
         ignored[:] = [path for path in ignored if not _has_only(folder, path, downloads)]
-    known = folders_of(outputs.in_workspace)  # a job may have deleted them there since
+    # A job may have deleted these in the workspace since.
+    known = {*outputs.in_workspace, *folders_of(outputs.in_workspace)}
     for path in outputs.folders.made:
         parent = path.rpartition("/")[0]
         is_in_real_folder = not parent or (parent in found and is_folder(found[parent].stat))

@@ -84,6 +84,14 @@ def test_a_download_that_merely_lags_gets_no_word(project, node):
     assert ran.text == "2\n" and "warning" not in ran.err
 
 
+def test_a_rotated_checkpoint_that_you_have_emptied_stays_away(project):
+    Path("model").mkdir()
+    project.run("mkdir model/step-1; touch model/last model/step-1/w", "--get", "model/")
+    project.run("rm -r model/step-1")
+    Path("model/step-1/w").unlink()
+    assert project.run("ls model", "--get", "model/").text == "last\n"
+
+
 def test_the_winner_of_a_sweep_can_enter_the_workspace(project):
     project.run(TRAIN.format("old"), "--get", "model")
     project.jobctl("run", "--get", "model", "--", "sh", "-c", TRAIN.format("winner"), code=0)
