@@ -93,7 +93,7 @@ def last_update(folder: Path) -> SentFiles:
     """Like `read_sent`, but without the `files`, of which there may be 100,000."""
     with suppress(FileNotFoundError, msgspec.DecodeError):
         stored = msgspec.msgpack.decode((folder / SENT).read_bytes(), type=_Unparsed)
-        return SentFiles(**msgspec.structs.asdict(stored) | {"files": {}})
+        return SentFiles({}, *msgspec.structs.astuple(stored)[1:])
     return SentFiles()
 
 

@@ -252,7 +252,7 @@ def test_a_resume_s_build_omits_the_results_of_the_jobs_that_it_continues(node, 
     flags = "--build=.", "--get=out"
     jobctl("run", "--name=long", "--resumable", *flags, "mkdir out; echo 1 >out/1", code=0)
     for number in (2, 3):
-        ran = jobctl("run", "--resume=long", *flags, f"cat out/*; echo {number} >out/{number}")
+        ran = jobctl("run", "--resume=long", *flags, f"cat out/* && echo {number} >out/{number}")
         assert "warning" not in ran.err
     assert ran.text == "1\n2\n"
 
