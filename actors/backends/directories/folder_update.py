@@ -168,7 +168,7 @@ class FolderUpdate:
     def _older_downloads(self) -> list[AskedFile]:
         """Return the unchecked downloads, except for those that merely lag behind a later run."""
         files = []
-        for download in self._changes.unchecked:
+        for download in self._changes.older:
             path = download.file.path
             if not self._is_news(path, download.id) or path in self._new:
                 continue
@@ -277,7 +277,7 @@ class FolderUpdate:
     def _done(self, begun: SentFiles) -> SentFiles:
         changes, spared = self._changes, self._sending.spared
         self._missing = self._find_missing()
-        settled = {each.file.path: each.id for each in changes.unchecked} | changes.given_up
+        settled = {each.file.path: each.id for each in changes.older} | changes.given_up
         settled = {path: id_ for path, id_ in settled.items() if self._is_news(path, id_)}
         return replace(
             begun,

@@ -40,7 +40,7 @@ def before_container(
 
     Return the list that tells the job supervisor which files those are.
     """
-    asked = {file.path for file in (*changes.bases, *(each.file for each in changes.unchecked))}
+    asked = {file.path for file in (*changes.bases, *(each.file for each in changes.older))}
     with suppress(Unavailable):  # a private file then counts as newer than its download
         open_to_node(folder, {*asked, *folders_of(asked)}.__contains__, through(connect), check)
     image = sent.image or ImageFiles("", "")

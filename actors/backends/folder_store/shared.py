@@ -125,7 +125,7 @@ class JobDirectories:
     def _unlock(self, directory: Path, sent: SentFiles, sending: Sending, check: Check) -> None:
         """Open the folders in which an update may change something."""
         changes = sending.changes or LocalChanges()
-        asked = {*changes.given_up, *(download.file.path for download in changes.unchecked)}
+        asked = {*changes.given_up, *(download.file.path for download in changes.older)}
         paths = {*asked, *folders_of(asked), *(entry.path for entry in sending.entries)}
 
         def is_touched(path: str) -> bool:

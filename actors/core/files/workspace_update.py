@@ -31,7 +31,7 @@ class Download(msgspec.Struct, frozen=True, omit_defaults=True):
     """A download from an older run. `stamp` is that of the workspace's file then, if known."""
 
     file: AskedFile
-    id: str = ""
+    id: str
     stamp: str = ""
 
 
@@ -46,10 +46,10 @@ class LocalChanges(msgspec.Struct, frozen=True, omit_defaults=True):
     # An edit may restore the very version that was sent before a download, so it gets a tag.
     edited_downloads: dict[str, str] = {}
     # The run fails if an edit would replace another version than the download that you have edited,
-    # unless that edit is `yielding`. It also fails if the workspace has no `unchecked` download.
+    # unless that edit is `yielding`. It also fails if an `older` download differs from its file.
     bases: tuple[AskedFile, ...] = ()
     yielding: frozenset[str] = frozenset()
-    unchecked: tuple[Download, ...] = ()
+    older: tuple[Download, ...] = ()
     own_downloads: frozenset[str] = frozenset()  # unchanged results of the workspace, for an image
 
 
@@ -82,7 +82,7 @@ def read_changes(entries: Sequence[FileEntry], read: Read) -> LocalChanges:
         changes = msgspec.json.decode(b"".join(map(read, listed.chunks)), type=LocalChanges)
     except msgspec.DecodeError as error:
         raise InvalidInput(f"{path} is invalid: {error}") from None
-    unchecked = (download.file.path for download in changes.unchecked)
+    unchecked = (download.file.path for download in changes.older)
     for listed_path in (*changes.given_up, *changes.named, *changes.folders, *unchecked):
         check_path(listed_path)
     return changes

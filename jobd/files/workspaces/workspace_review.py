@@ -235,5 +235,5 @@ class Review:
             edited_downloads=edited,
             bases=tuple(self._bases),
             yielding=frozenset(self._yielding),
-            unchecked=tuple(self._unchecked),
+            older=tuple(self._unchecked),
         )

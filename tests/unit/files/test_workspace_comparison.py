@@ -93,7 +93,7 @@ def test_a_dataset_or_a_volume_comes_with_each_run():
         "../answered": (1, b'{"given_up": {"../answered": "1"}}'),
         "../named": (1, b'{"named": ["../named"]}'),
         "../spared": (1, b'{"folders": {"../spared": "1"}}'),
-        "../older": (1, b'{"unchecked": [{"file": {"path": "../older"}}]}'),
+        "../older": (1, b'{"older": [{"id": "1", "file": {"path": "../older"}}]}'),
     }
 )
 def test_a_bad_list_of_changes_is_refused(size_bytes, data, request):
@@ -115,3 +115,11 @@ def test_a_bad_list_of_changes_is_refused(size_bytes, data, request):
 )
 def test_a_folder_may_be_spared_only_if_it_gets(sources, may_be_spared):
     assert bool(own_folders(LocalChanges(folders={"data": "s@1"}), sources)) is may_be_spared
+
+
+def test_the_lists_of_changes_of_both_releases_can_be_read_by_the_other():
+    """Neither release may take the other's key for one of its own, which has another form."""
+    assert {"sends", "relies_on", "unchecked"}.isdisjoint(LocalChanges.__struct_fields__)
+    data = b'{"gone": ["a"], "unchecked": [{"file": {"path": "w"}, "job_id": "j"}], "sends": {}}'
+    listed = FileEntry("changes.json", "file", len(data), ("chunk",))
+    assert read_changes([listed], lambda _: data) == LocalChanges(gone=frozenset({"a"}))
