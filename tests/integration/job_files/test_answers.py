@@ -85,11 +85,11 @@ def test_a_download_that_merely_lags_gets_no_word(project, node):
 
 
 def test_a_rotated_checkpoint_that_you_have_emptied_stays_away(project):
-    Path("model").mkdir()
+    project.write(model__notes="mine")
     project.run("mkdir model/step-1; touch model/last model/step-1/w", "--get", "model/")
     project.run("rm -r model/step-1")
     Path("model/step-1/w").unlink()
-    assert project.run("ls model", "--get", "model/").text == "last\n"
+    assert project.run("ls model", "--get", "model/").text == "last\nnotes\n"
 
 
 def test_the_winner_of_a_sweep_can_enter_the_workspace(project):
