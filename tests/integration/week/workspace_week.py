@@ -458,7 +458,8 @@ class WorkspaceWeek:
         if restarts:
             commands.append(command)
         if side:
-            flags, typed = (*flags, f"--use={side}"), dict.fromkeys(self._twin.doubts(), side)
+            typed = dict.fromkeys(self._twin.doubts(), side)
+            flags = (*flags, *(f"--use={side}:{path}" for path in typed))
         words = self._words(*flags, "--", *commands[0])
         return self._note_run(*self._hand_in(words, typed), commands)
 
