@@ -70,6 +70,8 @@ def with_workspace_sets(
     def is_replaced(path: str) -> bool:
         return is_inside(mounts, path) or artifacts.covers(path)
 
+    if earlier.resumed:  # its `--use` may be meant for the resume's own question
+        local.belongings.answered = []
     review = reviewed(project, downloads, is_replaced, run.cluster, run.answers)
     save_from_mounts(project, mounts)
     project.end_withheld()

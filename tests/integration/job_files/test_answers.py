@@ -115,6 +115,22 @@ def test_a_conflict_at_a_queued_run_s_turn_fails_it_before_any_change(project, n
     assert Path("model/w").read_text() == "queried"
 
 
+def test_the_answer_to_a_resume_s_question_changes_no_earlier_answer(project):
+    project.run(TRAIN.format(1), "--get", "model")
+    shutil.rmtree("model")
+    project.node.ended(job_id := project.submit("cat model/w code", "--use=theirs"))
+    project.write(code="v2")
+    assert project.jobctl("run", "--resume", job_id, "--use=mine", code=0).text == "1\nv2"
+
+
+def test_a_failure_gets_no_advice_to_send_what_the_workspace_has(project):
+    project.write(**{".gitignore": "model\ndata"}, data__labels="")
+    project.run(TRAIN.format(1), "--get", "model", "--send", "data")
+    for path in ("model/w", "data/labels"):
+        said = project.run(f"echo {path}: bad format >&2; false", code=1).err
+        assert "--send" not in said and "--from-job" not in said
+
+
 def test_a_resume_gets_your_data_too(project):
     project.write(**{".gitignore": "data"}, data__labels="old")
     project.run("true", "--send", "data")

@@ -22,7 +22,7 @@ from jobd.files.local_paths import artifact_paths
 def unsent_download_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
     """Return a line with `--from-job` if the end of a job's log names an ignored download."""
     files = job["spec"].get("files", ())
-    if not files or any(entry.get("job") for entry in files):
+    if not files or job["spec"].get("workspace") or any(entry.get("job") for entry in files):
         return None
     received = Received(Path())
     if not (downloads := list(received)):
