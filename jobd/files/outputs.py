@@ -5,14 +5,11 @@ from __future__ import annotations
 import os
 import stat
 from collections.abc import Callable, Collection, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.nesting import folders_of, is_inside
-from actors.errors import InvalidInput
-from actors.folders.packing import Found, is_folder, walk
-from jobd.files.choosing.ignore import IGNORED
+from actors.folders.packing import Found, is_folder
 from jobd.files.choosing.selection import Selection
 from jobd.files.downloads.earlier_downloads import earlier_downloads
 from jobd.files.downloads.received import with_jobs
@@ -63,9 +60,6 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
         return selection
     found = {entry.path: entry for entry in selection.found}
     found = without_paths(found, (*outputs.superseded, *outputs.in_workspace))
-    if outputs.in_workspace and (ignored := selection.left_out.get(IGNORED)):
-        downloads = set(outputs.in_workspace)
-        ignored[:] = [path for path in ignored if not _has_only(folder, path, downloads)]
     # A job may have deleted these in the workspace since.
     known = {*outputs.in_workspace, *folders_of(outputs.in_workspace)}
     for path in outputs.folders.made:
@@ -79,21 +73,9 @@ def with_outputs(folder: Path, selection: Selection, outputs: Outputs) -> Select
     return selection._replace(found=list(found.values()))
 
 
-def _has_only(folder: Path, path: str, downloads: Collection[str]) -> bool:
-    """Return whether a file is a download, or a folder has downloads and no other files."""
-    if not path.endswith("/"):
-        return path in downloads
-    if not any(download.startswith(path) for download in downloads):
-        return False
-    with suppress(InvalidInput):  # the folder is ignored, so it needn't be readable
-        files = (entry for entry in walk(folder / path) if not is_folder(entry.stat))
-        return all(path + entry.path in downloads for entry in files)
-    return False
-
-
 def without_paths(found: dict[str, Found], paths: Collection[str]) -> dict[str, Found]:
     """Remove files and the folders that they leave empty, which could pass for checkpoints."""
-    if not paths:
+    if not (paths and found):
         return found
     files = {path for path, entry in found.items() if not is_folder(entry.stat)}.difference(paths)
     gone = {*paths, *(folders_of(paths) - folders_of(files))}
