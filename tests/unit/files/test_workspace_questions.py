@@ -199,6 +199,13 @@ def test_you_can_try_the_other_answer(story, question, theirs, mine, aside, pair
     assert (found, set_aside_in(pair.theirs)) == (mine, aside)
 
 
+def test_the_workspace_s_version_wins_even_under_a_named_path(pair):
+    assert (
+        files_of(pair.play(f"{SENT_DATA}; you data/a=; run data theirs").theirs)
+        == "data/a=1 data/b=1"
+    )
+
+
 def test_only_an_answer_for_its_path_changes_an_older_answer(pair):
     pair.play(f"{SENT_DATA}; job out/w=1; get r1; you data=; run theirs; you out=")
     assert files_of(pair.play("run mine; run mine").theirs) == "data/a=1 data/b=1"
@@ -214,8 +221,9 @@ def test_a_node_of_the_previous_release_deletes_only_under_a_named_path(pair):
     pair.play(f"{SENT_DATA}; you data/a=").is_upgraded = False
     with pytest.raises(Conflict, match="once all nodes are upgraded"):
         pair.play("run mine")
-    pair.play("run data")
-    assert LocalWorkspace(pair.mine).belongings.gone == ["data/a"]
+    assert not pair.play("lost theirs").refusal
+    pair.play("you data/b=; run data")
+    assert LocalWorkspace(pair.mine).belongings.gone == ["data/b"]
 
 
 NO_DOUBTS = {
@@ -233,6 +241,8 @@ NO_DOUBTS = {
     "an edit that equals the later run's": f"{BOTH_CHANGED}; you out/w=2; run",
     "an edit that a later run has changed": f"{DOWNLOADED}; you out/w=2; run; job out/w=3; run",
     "two edits in a queue": f"{DOWNLOADED}; you out/w=2; queue; you out/w=3; queue; turn; turn",
+    "a newer run's equal file after an older download": "run; job out/w=1; run; job out/w=2; "
+    "queue; get r1; turn; job out/w=1; get r3; away; run",
     "a foreign download that never went there": "run; get x out/w=x; you out=; run",
     "a folder in place of a download": f"{DOWNLOADED}; you out/w= out/w/a=1; run",
     "a download while the node was away": "run; job out/w=1; run; away; get r1; "

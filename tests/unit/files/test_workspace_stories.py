@@ -10,6 +10,7 @@ import pytest
 from actors.errors import Conflict, InvalidInput
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.downloads.received import Received
+from jobd.files.downloads.sent_sets import listing_sent_from, stored_listing
 from jobd.files.outputs import EarlierJobs
 from jobd.files.workspaces import ignored_sets, local_workspace
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
@@ -265,6 +266,21 @@ def test_a_volume_sets_aside_the_data_that_only_the_workspace_has(story, pair):
     pair.play(f"{SENT_DATA}; {story}").keys = {"volumes": ["cache:data"]}
     assert set_aside_in(pair.play("run").theirs) == "data/a=1 data/b=1"
     assert not pair.play("job data/new=1; run").notices
+
+
+@pytest.mark.parametrize("named", [(), ("out",)])
+def test_a_build_gets_a_download_only_if_you_name_it(named, pair):
+    pair.play(f"you Dockerfile=FROM; {DOWNLOADED}").keys = {
+        "type": "container",
+        "build": {"context": "."},
+    }
+    context = listing_sent_from(pair.lost(*named)["build"]["set"], pair.mine)
+    assert ("out/w" in [entry.path for entry in context]) is bool(named)
+
+
+def test_naming_a_folder_sends_no_download_that_the_workspace_has(pair):
+    sets = [entry["set"] for entry in pair.play(DOWNLOADED).lost("out")["files"][:2]]
+    assert [stored_listing(digest, None) for digest in sets] == [[], []]
 
 
 def test_a_command_gets_your_changes_to_the_ignored_files_of_a_build(pair):

@@ -454,12 +454,14 @@ def test_the_library_asks_too_unless_the_spec_ignores_that(desk):
         desk.edit()
         resumed = client.retry(job, resume=True, **use)
         client.cancel(resumed)
-        return client.job(resumed).spec["files"][0] == client.job(job).spec["files"][0]
+        assert (client.get(resumed).spec.get("timeout_ms") == 3_600_000) is ("changes" in use)
+        return client.get(resumed).spec["files"][0] == client.get(job).spec["files"][0]
 
     with desk.client() as client:
         with pytest.raises(Conflict, match=r"changed main\.py"):
             resume([])
         assert resume(["edited_files"]) and resume([], use="theirs") and not resume([], use="mine")
+        assert not resume([], use="mine", changes={"timeout": "1h"})
 
 
 def test_the_library_warns_of_a_retry_unless_the_spec_ignores_that(desk, caplog):
