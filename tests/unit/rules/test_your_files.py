@@ -454,8 +454,8 @@ def test_the_library_asks_too_unless_the_spec_ignores_that(desk):
         desk.edit()
         resumed = client.retry(job, resume=True, **use)
         client.cancel(resumed)
-        assert (client.get(resumed).spec.get("timeout_ms") == 3_600_000) is ("changes" in use)
-        return client.get(resumed).spec["files"][0] == client.get(job).spec["files"][0]
+        assert (client.get_job(resumed).spec.get("timeout_ms") == 3_600_000) is ("changes" in use)
+        return client.get_job(resumed).spec["files"][0] == client.get_job(job).spec["files"][0]
 
     with desk.client() as client:
         with pytest.raises(Conflict, match=r"changed main\.py"):
