@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.errors import Conflict, JobdError
 from jobd.client.edited_files import Comparison, needing_a_build, unsent
 from jobd.client.endpoints import Ops
@@ -62,7 +63,9 @@ def files_for_resume(call: Call, job_id: str, spec: dict[str, Any], answers: Ans
 
 
 def _left_old(edited: set[Path], copy: Copy, sending: Sending, spec: dict[str, Any]) -> set[Path]:
-    """Return the edits that none of the resume's own paths brings."""
+    """Return the edits that none of the resume's own paths or relative volumes brings."""
+    sources = (str(volume.get("source", "/")) for volume in volumes_of(spec))
+    spec = spec | {"files": [*(spec.get("files") or ()), *filter(is_relative, sources)]}
     with suppress(JobdError):  # sending those paths explains the error
         return {*unsent(edited, spec, Path.cwd()), *(edited & needing_a_build(copy, sending))}
     return set()
