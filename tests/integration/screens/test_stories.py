@@ -59,6 +59,7 @@ EXTRA_LINES = {
     "real work": r"Installed \d+ packages? .*",
     "a step of a pipeline": r"  ✓ .*",
     "your files that were left out": r"Left out \((?!ignored).*",
+    "rule 4: an ignored file that is sent for the first time": r"The run gets .* too, although .*",
     "rule 5: a download that a job gets": r"The job starts with an earlier download of .*",
     "rule 5: a replaced download": r"The previous download of .* is now in .*",
 }
