@@ -121,6 +121,7 @@ def test_a_run_that_ends_with_no_byte_free_does_not_block_the_deletion(disk, tmp
 def test_a_run_whose_files_no_longer_fit_names_the_line(disk, tmp_path):
     with running(disk / "data") as node:
         jobctl = laptop(node, tmp_path)
+        (tmp_path / "birds/code").write_bytes(bytes(8 * 2**20))  # more than cleaning can free
         run(jobctl, f"mkdir ckpt; for n in 0 1 2 3; do {SAVE}; done")
         usage = shutil.disk_usage(disk)
         (disk / "game").write_bytes(bytes(usage.free - usage.total * 55 // 1000))

@@ -425,6 +425,7 @@ def test_a_notice_about_an_argument_is_logged_instead_of_printed(served, caplog,
         function = trace.options(client=client, ignore=ignore)
         with warnings.catch_warnings(record=True) as printed:
             warnings.resetwarnings()
+            warnings.simplefilter("ignore", ResourceWarning)  # of other tests' garbage
             function.submit(Traced())
         assert not printed
         with pytest.warns(UserWarning, match="generated again"):  # as in earlier releases
