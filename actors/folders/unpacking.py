@@ -295,6 +295,9 @@ class _Writer:
 
     def _make_folders(self, entry: FileEntry) -> None:
         for folder in _missing_folders(entry, self._folders):
+            if folder in self._present.different:  # the caller has a file or a link give way
+                self._check_unchanged(folder)
+                (self._top / folder).unlink(missing_ok=True)
             there = self._existing(folder)
             if there is None:
                 (self._top / folder).mkdir()

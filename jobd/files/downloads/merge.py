@@ -8,6 +8,7 @@ Rules:
 - Without one, a local file is replaced only with `overwrite`, and only if the job is known to have
   changed it or if it holds no edit. If that is unknown, the job's version gets another name.
   `renew` is enough for an unchanged download.
+- An unchanged download also gives way to a folder, unless that may only stand for a sent link.
 - Nothing is written if a file is in the way and no rule resolves that.
 - With a `Before`, nothing is written over or into local credentials or a folder such as `.git`,
   unless they were sent or downloaded. The job's version gets another name.
@@ -114,7 +115,7 @@ class Merge:
         self._renews = renew or overwrite
         self._moved: dict[str, str] = {}
         self._other_names: set[str] = set()
-        self._refused: list[str] = []
+        self._refused: set[str] = set()
         self._private: dict[str, bool] = {}
         for entry in entries:
             self._add(entry)
@@ -144,6 +145,8 @@ class Merge:
             self._add_beside(entry, part)
         elif state == "same":
             self.entries.append(entry)
+        elif state == "blocked" and self._gives_way(obstacle := self._present.obstacle(entry)):
+            self._add_over_download(entry, obstacle)
         elif self._known.has(entry) and (state != "missing" or was_deleted):
             is_file = entry.kind != "directory" and state != "blocked"
             if is_file and not self._is_behind_its_link(entry):
@@ -159,7 +162,7 @@ class Merge:
         elif self._overwrite:
             self._add_over_edit(entry)
         else:
-            self._refused.append(str(self._present.directory / path))
+            self._refused.add(str(self._present.directory / path))
 
     def _is_private(self, part: str) -> bool:
         """Return whether a `private_part` had a file that was neither sent nor downloaded."""
@@ -191,6 +194,24 @@ class Merge:
         if self._was_sent(path) and not self._sent.may_have_dropped:  # the job has replaced it
             return
         self.unseen[path] = self._present.different[path]
+
+    def _gives_way(self, obstacle: str) -> bool:
+        """Return whether a path is an unchanged download, of which the job has made a folder."""
+        if self._received.job_of(obstacle) is None:
+            return False
+        sent = self._known.entries.get(obstacle)
+        if sent is None or sent.kind != "link":
+            return True
+        # A link that the job has left alone arrives as a folder if its target is no artifact.
+        return posixpath.normpath(f"{obstacle}/../{sent.target}") in self._present.taken
+
+    def _add_over_download(self, entry: FileEntry, obstacle: str) -> None:
+        if self._before is None and not self._renews:
+            self._refused.add(str(self._present.directory / obstacle))
+            return
+        self.entries.append(entry)
+        version = self._received.receipts[obstacle].version
+        self.unseen[obstacle] = self._present.different[obstacle] = version
 
     def _is_behind_its_link(self, entry: FileEntry) -> bool:
         """Return whether an entry is at or below a link that is still as it was sent."""
@@ -225,7 +246,7 @@ class Merge:
         place = self._present.directory / obstacle
         # A link that the job never saw says where the user wants the artifacts, so don't evade it.
         is_detour = os.path.islink(place) and not self._is_behind_its_link(entry)  # noqa: PTH114
-        if self._before is None or is_detour:
+        if (self._before is None or is_detour) and self._received.job_of(obstacle) is None:
             raise in_the_way(place)
         self._add_beside(entry, obstacle)
 

@@ -77,3 +77,23 @@ def test_your_own_file_is_set_aside_without_a_warning(jobctl, node, tmp_path, ca
         client.download_files((tmp_path / "w").read_text().strip(), to="other", overwrite=True)
     for said in (ran.err, caplog.text):
         assert "your version is now in .jobd-replaced/" in said and "warning" not in said.lower()
+
+
+@pytest.mark.parametrize("is_detached", [False, True])
+def test_a_folder_takes_the_place_of_a_downloaded_link(jobctl, tmp_path, is_detached):
+    first = "mkdir -p out/1; echo first >out/1/w; ln -s 1 out/best"
+    second = "mkdir -p out/best; echo second >out/best/w"
+    jobctl("run", "--get=out/", first, code=0)
+    write(tmp_path, {"out/1/notes": b"mine"})
+    if is_detached:
+        job_id = jobctl("run", "-d", "--get=out/", second, code=0).out.decode().strip()
+        jobctl("job", "wait", job_id, code=0)
+        ran = jobctl("job", "download", job_id, code=0)
+    else:
+        ran = jobctl("run", "--get=out/", second, code=0)
+    assert "warning" not in ran.err, ran.err
+    assert not (tmp_path / "out/best").is_symlink()
+    assert (tmp_path / "out/best/w").read_text() == "second\n"
+    assert [path.name for path in (tmp_path / "out/1").iterdir()] == ["notes"]
+    (earlier,) = tmp_path.glob(".jobd-replaced/*/out/best")
+    assert earlier.is_symlink() and (earlier / "w").read_text() == "first\n"

@@ -19,7 +19,7 @@ from actors.folders.collecting import artifacts_in
 from actors.folders.packing import pack, walk
 from actors.folders.unpacking import unpack
 from jobd.files.downloads.download import Download, write_replanning
-from jobd.files.downloads.merge import Before
+from jobd.files.downloads.merge import Before, FilesDiffer
 from jobd.files.downloads.received import Received
 from jobd.files.downloads.sent_sets import Sent
 from jobd.files.sources import prepare, with_sets
@@ -208,6 +208,52 @@ def test_a_link_in_place_of_the_results_folder_is_refused(tmp_path):
     with pytest.raises(Conflict, match="out is a file or a link"):
         run.get()
     assert "new" not in contents(run.mine)
+
+
+def downloaded(tmp_path, files):
+    """Download some results, and clear the job's folder for the next run."""
+    run = Run(tmp_path, {})
+    change(run.job, files)
+    with Received(run.mine) as received:
+        run.download(received=received).write()
+    change(tmp_path, {"job": None})
+
+
+BEST = {"out/1/w": "old", "out/1/same": "same", "out/best": Path("1")}
+NEW_BEST = {"out/best/w": "new", "out/best/same": "same"}
+
+
+@pytest.mark.parametrize("send", [".", ".gitignore"])
+@pytest.mark.parametrize("best", [Path("1"), "a file"])
+def test_a_download_gives_way_to_a_folder(tmp_path, send, best):
+    downloaded(tmp_path, BEST | {"out/best": best})
+    run = Run(tmp_path, {}, send=send)
+    change(run.job, {"out/best": None} | NEW_BEST)
+    with pytest.raises(FilesDiffer, match="out/best already exists"):
+        run.download()
+    (said,) = run.get()
+    assert contents(run.mine) == {"out/1/w": "old", "out/1/same": "same"} | NEW_BEST
+    assert contents(run.mine / said.rpartition(" ")[2]) == {"out/best": best}
+
+
+@pytest.mark.parametrize("is_planned", [False, True])
+def test_a_downloaded_link_stays_once_you_have_redirected_it(tmp_path, is_planned):
+    downloaded(tmp_path, BEST)
+    run = Run(tmp_path, {"mine/w": "mine"}, send=".gitignore")
+    change(run.job, NEW_BEST)
+    write = run.plan().write if is_planned else run.get
+    change(run.mine, link := {"out/best": Path("../mine")})
+    with pytest.raises(Conflict, match=r"out/best (is a file or a link|changed during)"):
+        write()
+    assert contents(run.mine) == BEST | {"mine/w": "mine"} | link
+
+
+def test_a_downloaded_link_stays_if_the_job_may_have_written_through_it(tmp_path):
+    downloaded(tmp_path, BEST)
+    run = Run(tmp_path, {}, get="out/best")
+    change(run.job, {"out/1/w": "new"})
+    run.download(renew=True).write()
+    assert contents(run.mine) == BEST | {"out/best.from-job/w": "new"}
 
 
 @pytest.mark.parametrize("damage", [b"", b"\x80", None])
