@@ -62,18 +62,15 @@ def incoming_artifacts(work: Work) -> AbstractContextManager[BinaryIO]:
     return incoming(Path(work.directory, ARCHIVE), keeps_reserve=True)
 
 
-def has_unmatched(work: Work) -> bool:
-    """Return whether a pattern matches no file in the artifacts that have come in.
+def unmatched_in(archive: BinaryIO, patterns: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the patterns that match no file in the artifacts that have come in.
 
     A folder doesn't count, because the job may have been sent an empty one for its artifacts.
     """
-    unmatched = work.artifacts
-    with (
-        suppress(OSError, tarfile.TarError),
-        tarfile.open(Path(work.directory, ARCHIVE), "r:") as tar,
-    ):
-        while unmatched and (member := tar.next()) is not None:
+    archive.seek(0)
+    with suppress(tarfile.TarError), tarfile.open(fileobj=archive, mode="r:") as tar:
+        while patterns and (member := tar.next()) is not None:
             if not member.isdir():
-                unmatched = Patterns(unmatched).unmatched(["/".join(names_of(member.name))])
+                patterns = Patterns(patterns).unmatched(["/".join(names_of(member.name))])
             tar.members.clear()  # type: ignore[attr-defined]
-    return bool(unmatched)
+    return patterns

@@ -14,11 +14,14 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from actors.backends.job_files.sent_files import Stamp, note_unwritten
 from actors.backends.job_supervisor.incoming import incoming
 from actors.backends.job_supervisor.work_files import folder_stamps, listed_in
 from actors.core.files.caches import Caches
 from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.nesting import is_inside
+from actors.core.files.patterns import Patterns
 from actors.core.files.pool_folder import is_replaceable
 from actors.core.files.work_port import ENTRIES
 from actors.core.supervisor.launch import Work
@@ -43,7 +46,8 @@ class VolumeCopies:
     ) -> None:
         self.copies = [Changes(placed(path), to) for path, to in work.changes]
         self._directory = Path(work.directory)
-        self._mounts = (*mounts, *(each.path for each in self.copies))
+        self._other_mounts = frozenset(mounts)
+        self._mounts = (*self._other_mounts, *(each.path for each in self.copies))
         entries = listed_in(self._directory / ENTRIES) if self.copies else ()
         stamps = {f"/{each.path}": (each.size_bytes, time_in_archive(each)) for each in entries}
         if job_folder and self.copies:
@@ -68,6 +72,29 @@ class VolumeCopies:
         ]
         caches = Caches((path[1:] for path in written), own=(volume.path, *self.sent))
         return [path for path, cache in caches.sort(written, lambda path: path[1:]) if not cache]
+
+    def take_matches(
+        self, patterns: Iterable[str], start: str, stamps: Mapping[str, tuple[int, int]]
+    ) -> list[str]:
+        """Return the matches among the files of copies, relative to the folder `start`.
+
+        Those that the job hasn't written are recorded, so that they don't pass for its work.
+        """
+        wanted, prefix = Patterns(patterns), posixpath.join(posixpath.normpath(start), "")
+        matches = {
+            name: path
+            for path in stamps
+            if path.startswith(prefix) and not is_inside(self._other_mounts, path)
+            if wanted.covers(name := path.removeprefix(prefix))
+        }
+        unwritten = {
+            name: Stamp(stamps[path][0], stamps[path][1] * 10**9)
+            for name, path in matches.items()
+            if self.sent.get(path) == stamps[path]
+        }
+        if unwritten:
+            note_unwritten(self._directory, unwritten)
+        return list(matches)
 
     @contextmanager
     def scratch_file(self) -> Iterator[BinaryIO]:

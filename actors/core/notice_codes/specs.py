@@ -85,7 +85,7 @@ CODES: Final[dict[str, str]] = {
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",
     "uncollected_artifacts": (
-        "A job on Kubernetes starts outside the only folder from which JobD collects artifacts."
+        "A job on Kubernetes starts outside the folders from which JobD collects artifacts."
     ),
     "unexpanded_variable": (
         "A value has `$NAME`, `$(command)` or `~` in a place where no shell expands it."

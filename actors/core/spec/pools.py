@@ -6,6 +6,7 @@ The named pool may be of another kind, so the messages speak of the type.
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Iterator
 from typing import Any, Final
@@ -93,13 +94,16 @@ def pool_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
 
 
 def _needs_work_folder(written: Values) -> bool:
-    """Return whether a job names artifacts that don't come home with the changes to its `cwd`."""
+    """Return whether a job names artifacts outside the copies of its relative volumes."""
     artifacts = written.get("artifacts")
     if type(artifacts) is not dict:
         return bool(artifacts)
-    changes = artifacts["changes"] if type(artifacts.get("changes")) is list else ()
-    start = {"path": str(written.get("cwd")).rstrip("/"), "to": "."}
-    return bool(artifacts.get("paths")) and start not in changes
+    changes, paths = (
+        artifacts[key] if type(artifacts.get(key)) is list else () for key in ("changes", "paths")
+    )
+    copies = tuple(f"{_at(each, 'path')}/" for each in changes)
+    places = (f"{written.get('cwd')}/{_at(each, 'path') or each}" for each in paths)
+    return not all(f"{posixpath.normpath(place)}/".startswith(copies) for place in places)
 
 
 def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:

@@ -89,13 +89,6 @@ def test_a_named_folder_keeps_the_results_that_the_job_had_in_its_volume(run, tm
     assert contents_of(tmp_path / "out") == {"day1": "", "day2": "", "log": "1\n2\n"}
 
 
-def test_a_result_that_is_up_to_date_in_a_volume_is_not_missing(run, tmp_path):
-    flags = "-v", ".:/app", "-w", "/app", "--get", "model"
-    run(*flags)
-    assert "[unwritten_artifacts]" in run(*flags, script="test -e model/w || sh train.sh").err
-    assert (tmp_path / "model/w").read_text() == "step\n"
-
-
 def test_a_later_download_brings_the_changes_of_a_spec_file(node, tmp_path):
     (tmp_path / "jobs/out").mkdir(parents=True)
     spec = {"name": "a", "type": "container", "image": IMAGE, "volumes": ["./out:/o"]}

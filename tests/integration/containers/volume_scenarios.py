@@ -60,6 +60,15 @@ class VolumeScenarios:
         said = run("-v", ".:/o", script="printf new >/o/edited")
         assert (tmp_path / "edited").read_text() == "new" and "(3 B)" in said, said
 
+    @pytest.mark.parametrize("volume", [".:/app", "./model:/app/model"])
+    def test_a_result_that_is_up_to_date_is_not_missing(self, run, tmp_path, volume):
+        (tmp_path / "model").mkdir()
+        flags = "-v", volume, "-w", "/app", "--get", "model"
+        script = "test -e model/w || echo step >>model/w"
+        assert "warning" not in (said := run(*flags, script=script)), said
+        assert "[unwritten_artifacts]" in run(*flags, script=script)
+        assert contents_of(tmp_path) == {"model/w": "step\n"}
+
     def test_a_failure_brings_its_changes_too(self, run, tmp_path):
         run("-v", ".:/out", script="echo job >/out/r; exit 3", code=3)
         assert contents_of(tmp_path) == {"r": "job\n"}

@@ -1,9 +1,28 @@
-"""A stand-in for `exec` in a Pod."""
+"""Stand-ins for a finished Pod, and for `exec` in it."""
 
+import os
+import subprocess
+
+from actors.backends.job_supervisor.pools.kubernetes.pod import (
+    JOB,
+    SIDECAR,
+    ContainerStatus,
+    Metadata,
+    Phase,
+    Pod,
+    State,
+    Status,
+)
+from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT, SCRIPT_VARIABLE, TOP
 from actors.core.files.listing import FileEntry
 from actors.folders.archives import TAR_END, tar_header
 
 PIECE = bytes(100 * 1024)
+CONTAINERS = (
+    ContainerStatus(JOB, State(terminated=Phase())),
+    ContainerStatus(SIDECAR, State(running=Phase())),
+)
+FINISHED = Pod(Metadata("its-pod"), status=Status(container_statuses=CONTAINERS))
 
 
 class Exec:
@@ -23,3 +42,20 @@ class Exec:
         for piece in (*[PIECE] * 20, TAR_END):
             await take(piece)
         return 0, ""
+
+
+class LocalExec:
+    """Runs the sidecar's real script with BusyBox, in a folder that stands for the Pod's volume."""
+
+    def __init__(self, top):
+        tools = 'for tool in find stat tar; do alias $tool="busybox $tool"; done\n'
+        self._script = tools + SCRIPT.replace(TOP, str(top))
+
+    async def execute(self, path, query, stdin, take, silent_s):
+        words = [word for key, word in query if key == "command"]
+        variables = os.environ | {SCRIPT_VARIABLE: self._script}
+        done = subprocess.run(
+            ["busybox", *words], input=b"".join(stdin), env=variables, capture_output=True
+        )
+        await take(done.stdout)
+        return done.returncode, done.stderr.decode()

@@ -7,28 +7,12 @@ from unittest import mock
 import pytest
 
 from actors.backends.job_supervisor.pools.kubernetes import attempt
-from actors.backends.job_supervisor.pools.kubernetes.pod import (
-    JOB,
-    SIDECAR,
-    ContainerStatus,
-    Metadata,
-    Phase,
-    Pod,
-    State,
-    Status,
-)
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.launch import Work
 from tests.environments.kubernetes.holder import launch_of
-from tests.unit.kubernetes.pod_exec import Exec
-
-CONTAINERS = (
-    ContainerStatus(JOB, State(terminated=Phase())),
-    ContainerStatus(SIDECAR, State(running=Phase())),
-)
-FINISHED = Pod(Metadata("its-pod"), status=Status(container_statuses=CONTAINERS))
+from tests.unit.kubernetes.pod_exec import FINISHED, Exec
 
 
 class WithOutput(Exec):

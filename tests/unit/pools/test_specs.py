@@ -109,6 +109,23 @@ def test_a_resumable_pod_that_starts_outside_its_folder_gets_a_warning(keys, war
 
 
 @pytest.mark.parametrize(
+    ("volume", "paths", "warns"),
+    [
+        ("/app", ["model/", "*.png"], False),
+        ("/app/model", ["./model/"], False),
+        ("/app/model", ["model", "log"], True),
+        ("/out", ["model"], True),
+    ],
+)
+def test_a_pod_is_warned_only_of_artifacts_outside_its_volumes(volume, paths, warns):
+    warnings, artifacts = [], {"paths": paths, "changes": [{"path": volume, "to": "src"}]}
+    parsed(
+        CONTAINER | {"cwd": "/app", "artifacts": artifacts}, partial(parse_job, warnings=warnings)
+    )
+    assert ["collects artifacts only" in each.message for each in warnings] == [True] * warns
+
+
+@pytest.mark.parametrize(
     "keys",
     [
         {"files": [{"secret": "key"}]},

@@ -103,6 +103,7 @@ def uncollected_start(cwd: str | None) -> Notice | None:
         return None
     return Notice(
         "uncollected_artifacts",
-        f"the job starts in {cwd}, but on Kubernetes, JobD collects artifacts only from {_FOLDER}",
+        f"the job starts in {cwd}, but on Kubernetes, JobD collects artifacts only from {_FOLDER} "
+        "and from writable relative volumes",
         "write them there",
     )

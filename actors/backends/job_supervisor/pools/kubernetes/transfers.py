@@ -15,7 +15,7 @@ from typing import BinaryIO, Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.incoming import has_unmatched, incoming, incoming_artifacts
+from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts, unmatched_in
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
@@ -112,22 +112,31 @@ class Transfers:
         work = launch.work
         assert work is not None, "a job with artifacts has a directory"
         volumes = await asyncio.to_thread(VolumeCopies, work, launch.folder, secret_targets(launch))
+        in_copies: dict[str, tuple[int, int]] = {}
         with incoming_artifacts(work) as archive:
             for copy in volumes.copies:
-                await self._fetch_changes(pod, volumes, copy, archive)
+                in_copies |= await self._fetch_changes(pod, volumes, copy, archive)
             matches = await repeated(partial(self._list, pod, work, mount_points(launch)))
             await self._pack_all(pod, matches.names, matches.unpackable, archive)
-        return not await asyncio.to_thread(has_unmatched, work)
+            unmatched = await asyncio.to_thread(unmatched_in, archive, work.artifacts)
+            # A result in a relative volume may be up to date, as `make` leaves it.
+            start = launch.cwd or f"/{CONTAINER_WORK}"
+            paths = await asyncio.to_thread(volumes.take_matches, unmatched, start, in_copies)
+            archive.seek(-len(TAR_END), os.SEEK_END)
+            await self._pack_paths(pod, paths, archive, start)
+        return not await asyncio.to_thread(Patterns(unmatched).unmatched, paths)
 
     async def _fetch_changes(
         self, pod: Pod, volumes: VolumeCopies, copy: Changes, archive: BinaryIO
-    ) -> None:
+    ) -> dict[str, tuple[int, int]]:
+        """Append the changes to a copy, and return the sizes and times of all of its files."""
         lines = await repeated(partial(self._lines, pod, "look_at_copy", [f".{copy.path}"]))
         stamps = {path: (int(size), int(time)) for size, time, path in _COPY_STAMP.findall(lines)}
         paths = await asyncio.to_thread(volumes.candidates, copy, stamps)
         with volumes.scratch_file() as found:
             await self._pack_paths(pod, [path[1:] for path in paths], found, "/")
             await asyncio.to_thread(volumes.append, copy, found, "/", archive)
+        return stamps
 
     async def look_at_folder(self, pod: Pod, left_out: Sequence[str]) -> Stamps:
         """Return the size and the time of each file in the working directory. Raises CopyError."""
