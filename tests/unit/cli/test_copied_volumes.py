@@ -48,6 +48,10 @@ def test_where_the_changes_arrive(start, volumes, homes, monkeypatch, capsys):
     assert capsys.readouterr().err == ""
 
 
+def test_the_changes_come_home_if_the_version_of_the_cluster_is_unknown():
+    assert changes_of(copied(level=None, volumes=["./out:/out"])) == {"/out": "out"}
+
+
 OUT, OTHER = {"path": "/out", "to": "out"}, {"path": "/other", "to": "other"}
 
 

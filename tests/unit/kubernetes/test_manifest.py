@@ -20,7 +20,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
 from actors.backends.job_supervisor.pools.kubernetes.script import REDIRECT
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Matches
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.launch import SecretValues
+from actors.core.supervisor.launch import SecretValues, Work
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from tests.environments.kubernetes.holder import launch_of
 from tests.environments.pools.kubernetes_engine import guide_block
@@ -241,6 +241,29 @@ def test_secrets_and_the_login_are_only_in_the_secret(image, registry):
     assert json.loads(data[".dockerconfigjson"]) == {"auths": {registry: login}}
     assert secret["metadata"]["ownerReferences"][0]["uid"] == "uid"
     assert secret_manifest(Pod(), launch_of("true")) is None
+
+
+def work_with(**fields):
+    return Work(directory="", chunks="", has_volume=True, first_folder="", **fields)
+
+
+def test_a_writable_volume_is_mounted_whole_even_if_it_has_one_file():
+    entries = [FileEntry("out", "directory"), FileEntry("out/log", "file")]
+    job = spec_of(entries, work=work_with(changes=(("/out", "out"),)))["containers"][0]
+    assert "/out" in {each["mountPath"] for each in job["volumeMounts"]}
+
+
+@pytest.mark.parametrize(
+    ("fields", "stays"),
+    [
+        ({"work": work_with()}, False),
+        ({"work": work_with(artifacts=("out",))}, True),
+        ({"work": work_with(changes=(("/out", "out"),))}, True),
+        ({"checkpoint": "/saved", "environment": {"JOBD_CHECKPOINT": "/jobd/checkpoint"}}, True),
+    ],
+)
+def test_the_sidecar_stays_if_there_are_files_to_fetch(fields, stays):
+    assert ("always" in spec_of(**fields)["containers"][1]["command"]) is stays
 
 
 def test_only_the_outermost_matches_are_packed():

@@ -101,3 +101,22 @@ def test_the_artifacts_of_an_inner_pipeline_count():
     world.run_id = outer
     world.end()
     assert newest(world) == [job_id]
+
+
+@pytest.mark.parametrize("is_reused", [False, True])
+def test_the_artifacts_of_the_items_of_a_map_count(is_reused):
+    world = Runs({"a": SAVES | {"map": {"over": [1]}}, "b": JOB | {"needs": ["a"]}}).upgraded()
+
+    def end_item(files):
+        world.go_on()
+        return finish(world, world.step("a", 0).job, files)
+
+    end_item(1)
+    world.end(b=0)
+    world.begin()
+    item = end_item(1)
+    if is_reused:
+        world.end(b=None)
+        world.run_again()
+    world.end(b=0)
+    assert [job for job in newest(world) if job != world.step("b").job] == [item]
