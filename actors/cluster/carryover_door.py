@@ -7,6 +7,7 @@ from collections.abc import Callable
 import msgspec
 
 from actors import addresses
+from actors.core.alert.held_runs import with_hold_alert
 from actors.core.cluster.adoption import former_of
 from actors.core.job.outages.carryover import (
     CarriedOver,
@@ -93,7 +94,7 @@ class CarryoverDoor(LoopActor):
                 return Ask(addresses.REPLICA, SubmitTxn(step), request)
             return Reply(reply, step)
         try:
-            txn = next_txn(self._view, node, page, self.clock.now_ms())
+            txn = with_hold_alert(self._view, next_txn(self._view, node, page, self.clock.now_ms()))
         except JobdError as error:
             return Fail(reply, error)
         if txn is not None:

@@ -14,6 +14,7 @@ from actors import addresses
 from actors.controllers.entity import Advance
 from actors.controllers.home import Home
 from actors.core import job
+from actors.core.alert.held_runs import with_hold_alert
 from actors.core.cluster.peers import Peers
 from actors.core.job.children.owner import Owned
 from actors.core.job.due import waits_only_for_a_slot
@@ -62,7 +63,8 @@ class JobHome(Home):
     def due(self, key: str, now_ms: int) -> Txn | None:
         """Return the transaction that is due for a record now, if any."""
         rand = self.rng.random()
-        return job.due(self.view, key, now_ms=now_ms, rand=rand, describe_call=self._describe_call)
+        txn = job.due(self.view, key, now_ms=now_ms, rand=rand, describe_call=self._describe_call)
+        return with_hold_alert(self.view, txn)
 
     def _describe_call(self, job_id: str) -> str:
         return describe_awaited(self.view, job_id, list(self._rooms()), self.clock.now_ms())

@@ -165,8 +165,9 @@ class Gpus(LoopActor):
     def _with_pause(self, present: tuple[Card, ...]) -> tuple[Card, ...]:
         if not present:
             return ()
-        until_ms = self._local_stops().pause_end_ms(self._view, self._node, self.clock.now_ms())
-        return tuple([paused(card, until_ms) for card in present])
+        stops, asked = self._local_stops(), (self._view, self._node, self.clock.now_ms())
+        until_ms, evicts = stops.pause_end_ms(*asked), stops.pause_evicts(*asked)
+        return tuple([paused(card, until_ms, evicts=evicts) for card in present])
 
     def load_of(self, attempt: str) -> GpuLoad:
         """Return whether an attempt was computing at the last measurement."""
@@ -257,7 +258,7 @@ class Gpus(LoopActor):
             if entry.record.node == self._node and not self._has_ended(key):
                 job_id, _, _ = keys.attempt_parts(key)
                 spec = self._view.get(keys.spec(job_id))
-                has_checkpoint = spec is not None and spec.record.checkpoint is not None
+                has_checkpoint = spec is not None and spec.record.can_resume
                 found[mark_of(key)] = Running(job_id, entry.record.gpus, has_checkpoint)
         return found
 

@@ -30,7 +30,7 @@ EndCause = Literal[
 
 
 class Interruption(NamedTuple):
-    """Why a running attempt has to stop and start again. `subject` goes into its sentence."""
+    """Why a running attempt has to stop unfinished. `subject` goes into its sentence."""
 
     cause: EndCause
     subject: str = ""

@@ -70,3 +70,5 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     last_change: EndedChange | None = None
     wanted_ms: int = 0  # the time of its last `jobd:node:wanted`
     settings: NodeSettings | None = None
+    is_leaving: bool = False  # its drain is a part of its removal
+    pause_lets_finish: bool = False  # the pause of its GPUs only keeps new jobs off them

@@ -166,12 +166,16 @@ class Checkpoint(msgspec.Struct, frozen=True, array_like=True):
 
     `path` is where a container sees it. The next attempt waits `wait_ms` for the node that has it.
     With `folder`, the working directory is passed on too.
+
+    Every run of a workspace has one, but it promises to resume only if it `is_chosen`. Releases up
+    to 0.9.0 didn't record that choice, so their runs promise nothing.
     """
 
     path: str = "/checkpoint"
     wait_ms: int = 600_000
     folder: bool = False
     copy_every_ms: int = 0  # 0: the default of the job's place
+    is_chosen: bool = False  # only set in a workspace
 
 
 def _uncommented(schema: dict[str, Any]) -> dict[str, Any]:
@@ -291,6 +295,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         if self.artifacts is not None:
             paths += self.artifacts.paths
         return not all(path.startswith("/") for path in paths)
+
+    @property
+    def can_resume(self) -> bool:
+        """Whether its author has given it a checkpoint. That of a workspace alone doesn't count."""
+        return self.checkpoint is not None and (self.workspace is None or self.checkpoint.is_chosen)
 
     @property
     def is_resumable(self) -> bool:

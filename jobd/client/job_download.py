@@ -14,6 +14,7 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
+from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
 from jobd.client.workspace_questions import ask_workspace, note_download
 from jobd.files.downloads.download import Download, ReadChunks, write_replanning
@@ -83,10 +84,6 @@ def read_listing_chunk(call: Call, digest: str, chunk: str) -> bytes:
     """Return a chunk of the listing of a set that was sent."""
     data: bytes = call(Ops.get_listing_chunk(digest, chunk).reading(body_of))
     return data
-
-
-def _is_resumable(job: dict[str, Any]) -> bool:
-    return bool(job["spec"].get("checkpoint", {}).get("folder"))
 
 
 def uncollected_listing(
@@ -262,13 +259,13 @@ class JobDownload:
             return False
         if earlier_id == job["id"]:
             return self.attempt is None
-        if not (job.get("retry_of") and _is_resumable(job)):
+        if not (job.get("retry_of") and has_lasting_folder(job["spec"])):
             return False
         try:
             earlier = self.call(Ops.get_job(earlier_id))
         except (Forbidden, NotFound):
             return False
-        return earlier.get("resumed_by") == job["id"] and _is_resumable(earlier)
+        return earlier.get("resumed_by") == job["id"] and has_lasting_folder(earlier["spec"])
 
     def _artifacts(self, is_cut_off: bool) -> list[TaskFiles]:
         """Return the artifacts of each task. Uncollected files replace an earlier attempt's."""

@@ -23,6 +23,7 @@ from actors.model.notice import Notice
 from actors.model.workspace_files import AskedFile, HeldFile
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
+from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.workspace_questions import ask_workspace
 from jobd.files.answers import Answers
 from jobd.files.choosing.selection import check_not_home
@@ -108,7 +109,7 @@ def _keeps_its_folder(call: Call, spec: Any, resumed: str) -> bool:
         return False
     if isinstance(checkpoint := spec.get("checkpoint"), dict) and "folder" in checkpoint:
         return bool(checkpoint["folder"])
-    return bool(call(Ops.get_job(resumed))["spec"].get("checkpoint", {}).get("folder"))
+    return has_lasting_folder(call(Ops.get_job(resumed))["spec"])
 
 
 def _leads_to(call: Call, resumed: str, job_id: str) -> bool:
@@ -116,9 +117,7 @@ def _leads_to(call: Call, resumed: str, job_id: str) -> bool:
     with suppress(Forbidden, NotFound):
         while job_id and job_id < resumed:  # ids sort by time
             job = call(Ops.get_job(job_id))
-            job_id = (
-                job.get("resumed_by") if job["spec"].get("checkpoint", {}).get("folder") else ""
-            )
+            job_id = job.get("resumed_by") if has_lasting_folder(job["spec"]) else ""
     return job_id == resumed
 
 

@@ -186,7 +186,7 @@ def install(
 def uninstall() -> None:
     """Stop the node and its jobs, and remove its service.
 
-    Running jobs are requeued. The configuration and the data are kept, so `jobd install` brings
+    Running jobs are interrupted. The configuration and the data are kept, so `jobd install` brings
     the same node back.
     """
     require_linux("jobd uninstall")

@@ -41,7 +41,7 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
     config = layout.load_config()
     data = Path(config.node.data)
     if systemd is not None and layout.unit.exists():
-        _requeue_jobs(data, say)
+        _interrupt_jobs(data, say)
         systemd.stop()
         switch_port_80(layout, systemd, is_wanted=False)
     if is_alive(data):
@@ -64,8 +64,8 @@ def uninstall(layout: Layout, systemd: Systemd | None, say: Callable[[str], None
     say("If this node won't return to its cluster, run `jobctl cluster remove` at another node.")
 
 
-def _requeue_jobs(data: Path, say: Callable[[str], None]) -> None:
-    """Have the node stop its jobs in good order, so that they run again elsewhere or later."""
+def _interrupt_jobs(data: Path, say: Callable[[str], None]) -> None:
+    """Have the node stop its jobs in good order, so that they can save their work."""
     node = running_node(data)
     if node is None:
         say(f"The node is not running, so any jobs that it left count as lost. {_CONTAINERS}")
@@ -75,16 +75,16 @@ def _requeue_jobs(data: Path, say: Callable[[str], None]) -> None:
     try:
         if not client.call(Ops.get_node(node_id))["cordoned"]:
             as_owner_of(data, drained_by_uninstall(data).touch)
-        view = client.call(Ops.drain_node(node_id, body={"mode": "requeue"}))
+        view = client.call(Ops.drain_node(node_id, body={"mode": "finish", "deadline": "0s"}))
         if running := view["drain"]["running"]:
-            say(f"Stopping and requeuing the running jobs ({running})...")
+            say(f"Stopping the running jobs ({running})...")
         while view["drain"] and view["drain"]["running"]:
             if time.monotonic() > deadline:
                 raise Failure(f"they did not stop within {_DRAIN_S:g} s")
             time.sleep(_LOOK_S)
             view = client.call(Ops.get_node(node_id))
     except JobdError as failure:
-        say(f"Running jobs count as lost, as they can't be requeued: {failure}. {_CONTAINERS}")
+        say(f"Running jobs count as lost, as they can't be stopped: {failure}. {_CONTAINERS}")
 
 
 def kill_job_supervisors(data: Path) -> None:

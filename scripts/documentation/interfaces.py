@@ -225,8 +225,8 @@ folder. In commands that change a job, the name must be unambiguous.
 """
 OWN = (
     "| the job's exit code | Returned by `run`, `job wait`, `--wait` and `--follow`. It is 124 if"
-    " the job timed out, 128+n if signal n killed it, 70 if it was lost, and 130 if it was"
-    " cancelled. |\n"
+    " the job timed out, 128+n if signal n killed it, 70 if it was interrupted or lost, and"
+    " 130 if it was cancelled. |\n"
 )
 CODES = {
     "CHANGE_FAILED": "An upgrade, a change of settings or a restart of a node failed.",

@@ -18,6 +18,7 @@ from actors.core.health.results import listed
 from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
 from actors.model.health import (
+    HOLDS_RUNS,
     MOVED,
     SKIPPED,
     STARTED_OVER,
@@ -28,7 +29,7 @@ from actors.model.health import (
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
-_BESIDE_STATE: Final = (FAILED, MOVED, SKIPPED, STARTED_OVER, UNPROCESSED)
+_BESIDE_STATE: Final = (FAILED, HOLDS_RUNS, MOVED, SKIPPED, STARTED_OVER, UNPROCESSED)
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",

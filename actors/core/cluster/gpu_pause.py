@@ -1,4 +1,4 @@
-"""The owner's switch: while a node's GPUs are paused, they yield and evict their jobs.
+"""The owner's switch: while a node's GPUs are paused, they yield, and usually evict their jobs.
 
 The pause is part of the node's record, so it survives restarts and needs no measurement.
 """
@@ -24,7 +24,7 @@ def paused_until_ms(view: View, node: str, now_ms: int) -> int:
     return until_ms if until_ms > now_ms else 0
 
 
-def paused(card: Card, until_ms: int) -> Card:
+def paused(card: Card, until_ms: int, *, evicts: bool = True) -> Card:
     """Return a GPU as it appears during a pause that ends at `until_ms`; 0 means no pause."""
     if not until_ms or card.state == "lost":
         return card
@@ -32,4 +32,6 @@ def paused(card: Card, until_ms: int) -> Card:
     if until_ms != UNTIL_RESUMED:
         end = f"{datetime.fromtimestamp(until_ms // 1000, UTC):%Y-%m-%d %H:%M} UTC"
     reason = f"paused until {end}"
-    return msgspec.structs.replace(card, state="yielding", reason=reason, evicts=True)
+    return msgspec.structs.replace(
+        card, state="yielding", reason=reason, evicts=evicts or card.evicts
+    )

@@ -2,8 +2,9 @@
 
 Rules:
 - A cordoned node claims no jobs, but its running jobs continue. A drain also cordons the node.
-- A drain in mode `finish` waits for running attempts, and switches to `requeue` at its deadline.
-  `requeue` stops them as if preempted: they run again elsewhere, and no failure is counted.
+- A drain in mode `finish` waits for running attempts, and interrupts them at its deadline. In mode
+  `requeue`, the user asks to stop them and start them again, and no failure is counted.
+- The removal of a node drains it in mode `requeue`, but that is no request to start anything again.
 - A drain lasts until the node is uncordoned, even across restarts. It is complete when the store
   shows no attempt on the node.
 - A node that updates its own record preserves the operator's cordon, drain and GPU pause. It also
@@ -18,9 +19,10 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.core.cluster.pool_lease import node_of
+from actors.core.store.level import has_new_defaults
 from actors.core.store.txn import Txn, absent, at
 from actors.core.store.view import View
-from actors.errors import NotFound
+from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
@@ -39,15 +41,19 @@ def cordon(view: View, node: str, *, now_ms: int) -> Txn | None:
 
 def uncordon(view: View, node: str, *, now_ms: int) -> Txn | None:
     """Let a node take work again; a drain of it ends."""
-    return _change(view, node, now_ms, cordoned=False, drain="", drain_by_ms=0)
+    return _change(view, node, now_ms, cordoned=False, drain="", drain_by_ms=0, is_leaving=False)
 
 
-def drain(view: View, node: str, mode: DrainMode, *, by_ms: int, now_ms: int) -> Txn | None:
+def drain(
+    view: View, node: str, mode: DrainMode, *, by_ms: int, now_ms: int, is_leaving: bool = False
+) -> Txn | None:
     """Cordon a node, and let its attempts finish or requeue them.
 
-    `by_ms` is the deadline in Unix milliseconds, 0 for none.
+    `by_ms` is the deadline in Unix milliseconds, 0 for none. A node `is_leaving` if it is removed.
     """
-    txn = _change(view, node, now_ms, cordoned=True, drain=mode, drain_by_ms=by_ms)
+    txn = _change(
+        view, node, now_ms, cordoned=True, drain=mode, drain_by_ms=by_ms, is_leaving=is_leaving
+    )
     if txn is None:
         return None
     told = {"node": node, "name": _record(view, node).name, "mode": mode, "by_ms": by_ms}
@@ -55,9 +61,16 @@ def drain(view: View, node: str, mode: DrainMode, *, by_ms: int, now_ms: int) ->
     return msgspec.structs.replace(txn, events=(event,))
 
 
-def pause_gpus(view: View, node: str, *, until_ms: int, now_ms: int) -> Txn | None:
-    """Keep jobs off a node's GPUs until a moment; 0 ends the pause. Raises NotFound."""
-    return _change(view, node, now_ms, gpus_paused_until_ms=until_ms)
+def pause_gpus(
+    view: View, node: str, *, until_ms: int, now_ms: int, lets_finish: bool = False
+) -> Txn | None:
+    """Keep jobs off a node's GPUs until a moment; 0 ends the pause. Raises NotFound, Conflict."""
+    if lets_finish and not has_new_defaults(view):
+        raise Conflict(
+            "a pause can let jobs finish only once all nodes are upgraded",
+            remedy="wait for the jobs with `jobctl wait`, and then pause the GPUs",
+        )
+    return _change(view, node, now_ms, gpus_paused_until_ms=until_ms, pause_lets_finish=lets_finish)
 
 
 def end_change(view: View, node: str, ended: EndedChange) -> Txn | None:
@@ -90,7 +103,9 @@ def describe(view: View, node: str, said: NodeRecord, *, now_ms: int) -> Txn | N
             cordoned=kept.cordoned,
             drain=kept.drain,
             drain_by_ms=kept.drain_by_ms,
+            is_leaving=kept.is_leaving,
             gpus_paused_until_ms=kept.gpus_paused_until_ms,
+            pause_lets_finish=kept.pause_lets_finish,
             profile=said.profile or kept.profile,
             last_change=kept.last_change,
             wanted_ms=kept.wanted_ms,
@@ -104,13 +119,19 @@ def is_draining(view: View, node: str) -> bool:
 
 
 def drain_ends(view: View, node: str, now_ms: int) -> bool:
-    """Return whether a drain requeues the node's attempts now, by its mode or its deadline."""
+    """Return whether a drain stops the node's attempts now, by its mode or its deadline."""
     entry = view.get(keys.node(node))
     if entry is None:
         return False
     record = entry.record
     over = 0 < record.drain_by_ms <= now_ms
     return record.drain == "requeue" or (record.drain == "finish" and over)
+
+
+def asks_to_requeue(view: View, node: str) -> bool:
+    """Return whether the user has asked to start a node's jobs again, whatever they allow."""
+    entry = view.get(keys.node(node))
+    return entry is not None and entry.record.drain == "requeue" and not entry.record.is_leaving
 
 
 def running_on(view: View, node: str) -> int:

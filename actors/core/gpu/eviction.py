@@ -25,7 +25,7 @@ _WITH_THE_JOB_MS: Final = 30_000  # a server may need so long to finish the job'
 def gives_way(
     grants: Iterable[GpuGrant], cards: Iterable[Card], *, is_paused: bool = False
 ) -> Interruption | None:
-    """Return why an attempt with these grants has to end and start again, if it has to."""
+    """Return why an attempt with these grants has to stop, if it has to."""
     held = {grant.uuid for grant in grants}
     for card in cards:
         if card.uuid in held and (card.evicts or card.state == "lost"):

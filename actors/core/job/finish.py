@@ -10,6 +10,7 @@ Rules:
   node's attempts. It checks `at(session/<node>, lost)`, so the node's return cancels the loss.
 - An attempt in a pool is its holder's. Its end checks `at(pool/<name>)`, so a takeover wins over
   both the former holder's finish and the loss of that holder.
+- A job that may not start again fails after a loss or an eviction (`stopping/interrupted.py`).
 - A server's job is never requeued, because nobody may be asking for the server any more.
 - A durable function that waits for a call is suspended instead (`calls.py`), unless it must stop.
   If a signal kills its process, its job continues as after the loss of its node.
@@ -41,6 +42,7 @@ from actors.core.job.files.checkpoint_wait import (
     survives_loss,
 )
 from actors.core.job.files.copies import at_success
+from actors.core.job.files.held_runs import with_runs_held
 from actors.core.job.files.leftovers import with_leftovers
 from actors.core.job.files.moves import Move, awaited_by
 from actors.core.job.notice_groups import shortened
@@ -48,6 +50,13 @@ from actors.core.job.output import keep_output
 from actors.core.job.states import ATTEMPT, move
 from actors.core.job.stopping.displace import displacer
 from actors.core.job.stopping.end_causes import sentence
+from actors.core.job.stopping.interrupted import (
+    INTERRUPTED,
+    has_ended_interrupted,
+    interrupted_detail,
+    is_interruption,
+    may_start_again,
+)
 from actors.core.job.stopping.stop_reasons import (
     EVICTED,
     SERVER_IDLE,
@@ -229,7 +238,10 @@ def after_attempt(
         return move(record, "succeed", "succeeded", now_ms=now_ms, **why)
     survives = survives_loss(spec, summary)
     is_lost = survives or summary.outcome == "lost" or (spec.durable and summary.reason == "signal")
-    if work.stopping and (is_lost or summary.outcome in ("cancelled", "preempted")):
+    is_interrupted = is_interruption(summary)
+    if work.stopping and (
+        is_lost or is_interrupted or summary.outcome in ("cancelled", "preempted")
+    ):
         return stopped(work, now_ms=now_ms, last=last)
     if summary.outcome == "preempted" and spec.server is not None:
         return move(record, "cancel", "cancelled", now_ms=now_ms, **why)
@@ -246,6 +258,9 @@ def after_attempt(
             due_ms = now_ms + _UNSTARTED_PAUSE_MS * 2**earlier
             return move(record, "retry", "scheduled", now_ms=now_ms, due_ms=due_ms, **why)
         why["reason"] = LOST.reason
+    if is_interrupted and not may_start_again(spec):
+        why["reason"] = LOST.reason if is_lost else INTERRUPTED
+        return move(record, "fail", "failed", now_ms=now_ms, fails=record.fails + 1, **why)
     if survives or (is_lost and spec.node_lost.then == "requeue"):
         if record.requeues < limits.REQUEUES or spec.batch is not None:
             why |= {"requeues": record.requeues + 1, "eligible_ms": now_ms}
@@ -327,8 +342,7 @@ def _end(
     if ending.awaits and not calls.may_await(view, job_id, ending.awaits):
         ending = Ending("failed", REPLAY, detail=f"call {ending.awaits} can't be awaited again")
     summary = _summary(view, n, attempt := entry.record, ending, now_ms)
-    if attempt.pool:
-        extra = (*extra, at(keys.pool(attempt.pool), lease_of(view, attempt).revision))
+    checks = (*extra, *_pool_checks(view, attempt), at(attempt_key, entry.revision))
     ops: list[Op] = [(attempt_key, None), *((permit, None) for permit in attempt.permits)]
     if ending.awaits and not work.stopping:
         why = {"reason": SUSPENDED, "last": _summaries(work, summary)}
@@ -337,6 +351,7 @@ def _end(
     else:
         delay_ms = ending.retry_after_ms
         record = after_attempt(work, summary, now_ms=now_ms, rand=rand, delay_ms=delay_ms)
+        record = _with_retry_line(view, work, record)
     record = _with_metrics(work, _with_awaited_call(record, ending), ending)
     if ending.left is not None:
         record = with_leftovers(work.spec, record, ending.left)
@@ -359,13 +374,25 @@ def _end(
     if record.state == "succeeded" and (work.spec.checkpoint or may_be_tied(work.job, work.spec)):
         kept = combined(kept, _of_success(view, work, ending, summary.node))
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
-    checks = *extra, at(attempt_key, entry.revision), *work.checks()
-    return Txn(
-        checks=(*checks, *held.checks, *kept.checks),
+    txn = Txn(
+        checks=(*checks, *work.checks(), *held.checks, *kept.checks),
         ops=(*ops, *held.ops, *kept.ops, put(work.key, record)),
         events=() if is_quiet else (_event(work, record, n, ending),),
         now_ms=now_ms,
     )
+    return with_runs_held(view, work, txn) if has_ended_interrupted(record) else txn
+
+
+def _pool_checks(view: View, attempt: Attempt) -> tuple[Check, ...]:
+    return (at(keys.pool(attempt.pool), lease_of(view, attempt).revision),) if attempt.pool else ()
+
+
+def _with_retry_line(view: View, work: Work, record: Job | Task) -> Job | Task:
+    if not has_ended_interrupted(record) or may_start_again(work.spec):
+        return record
+    if record.last[-1].reason == NOT_STARTED:  # its detail blames its pool
+        return record
+    return replace(record, detail=interrupted_detail(view, work, record.last[-1]))
 
 
 def _of_success(view: View, work: Work, ending: Ending, node: str) -> Change:

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.cluster.node_names import name_of
+from actors.core.job.files.held_runs import interrupted_ahead
 from actors.core.job.files.moves import why_immovable
 from actors.core.job.resume import has_begun
 from actors.core.job.work import Work, put
@@ -60,7 +61,7 @@ def hold(view: View, work: Work, now_ms: int) -> Txn | None:
         remedy = f"pause the server with `jobctl pause {work.spec.name}`"
         raise Conflict(f"job {work.job_id} belongs to a server", remedy=remedy)
     txn = _change(work, "held", now_ms, {}, is_held=True)
-    if work.spec.checkpoint is not None:
+    if work.spec.can_resume:
         return txn
     if view.count(keys.attempts_of(work.job_id)):
         raise Conflict(
@@ -79,7 +80,9 @@ def release(view: View, work: Work, now_ms: int) -> Txn | None:
     _check_open(work)
     if not work.job.is_held:
         return None
-    return _change(work, "released", now_ms, {}, is_held=False, released_ms=now_ms)
+    failed = "" if interrupted_ahead(work.job) else work.job.after_failure
+    fields = {"is_held": False, "released_ms": now_ms, "after_failure": failed}
+    return _change(work, "released", now_ms, {}, **fields)
 
 
 def update(

@@ -54,7 +54,7 @@ class Work(msgspec.Struct, frozen=True):
     @property
     def interruption(self) -> Interruption | None:
         """Why its running attempt must be interrupted, if it must."""
-        if self.job.is_held and self.spec.checkpoint is not None:
+        if self.job.is_held and self.spec.can_resume:
             return Interruption("hold")
         other = self.record.displaced_by
         return Interruption("preemption", other) if other else None

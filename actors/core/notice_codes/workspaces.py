@@ -8,10 +8,6 @@ CODES: Final[dict[str, str]] = {
     "earlier_run_failed": (
         "The job waited for its turn behind another run of its workspace, which failed or expired."
     ),
-    "overruled_checkpoint": (
-        "A job's `checkpoint` asks for no resume, a fresh working directory or a limited wait, but "
-        "its workspace overrules that."
-    ),
     "workspace_artifacts_lost": (
         "An earlier run's artifacts had never been collected, and the node couldn't store them "
         "before the next run started."

@@ -18,6 +18,7 @@ from actors.core.job.accept import first_due_ms, first_state
 from actors.core.job.caching.cache import lookup_of
 from actors.core.job.children.calls import awaited_child
 from actors.core.job.display.display_name import named
+from actors.core.job.display.holds import hold_explanation
 from actors.core.job.due import due_at
 from actors.core.job.stopping.stop_reasons import cancel_text
 from actors.core.job.task_set import census
@@ -79,7 +80,7 @@ def explain(
         stopping = new_reason("stopping", asked, since_ms=job.cancel_ms)
         return answer | {"reasons": [stopping, *unseen_reasons(view, work, nodes)]}
     if job.is_held and job.state not in TERMINAL:
-        text = f"the job is on hold; to continue, run `jobctl job release {job_id}`"
+        text = hold_explanation(view, job_id, job)
         return answer | {"reason": "", "detail": "", "reasons": [new_reason("held", text)]}
     if job.state not in TERMINAL and (text := hold_text(view)):
         return answer | {"reasons": [new_reason("cluster_hold", text)]}

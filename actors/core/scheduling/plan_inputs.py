@@ -68,7 +68,7 @@ def _entitled(node: Tenancy, waiting: WaitingWork) -> Iterator[Asker]:
     yield from filter(None, map(waiting.asker, reserving))
     present = [*(each.work for each in node.tenants.values()), *reserving, *lenders]
     yield from _preemptors(
-        node, waiting, [e for e in present if e.spec.checkpoint or e.spec.server]
+        node, waiting, [e for e in present if e.spec.can_resume or e.spec.server]
     )
     if lenders:
         may_fit = partial(fits, room=node.soon(_idle_tenants(node)))

@@ -108,7 +108,7 @@ def _about(node: Tenancy, code: str, other: Work, text: str) -> dict[str, Any]:
 
 
 def _job_text(holder: Work, asker: Work) -> str:
-    if holder.spec.checkpoint is None:
+    if not holder.spec.can_resume:
         return "it has no checkpoint"
     if holder.job.priority >= asker.job.priority:
         return f"it has priority {holder.job.priority}"

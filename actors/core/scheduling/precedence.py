@@ -33,7 +33,7 @@ def may_interrupt(asker: Work, holder: Work) -> bool:
     cause = asker.job.cause
     return (
         outranks(asker, holder)
-        and holder.spec.checkpoint is not None
+        and holder.spec.can_resume
         and holder.spec.server is None
         and (cause is None or cause.id != holder.job_id)
     )

@@ -137,9 +137,9 @@ EVENT_FIELDS: Final = {
 
 _FAILURES: Final = (
     "artifacts cancelled checkpoint concurrency damaged discarded_changes disk drained engine "
-    "evicted exit expired fail_fast fatal files idle_timeout image import input install login "
-    "module node_lost not_started oom output output_schema port processor registry replay "
-    "schedule_timeout signal spawn start_timeout tasks timeout trap volume"
+    "evicted exit expired fail_fast fatal files idle_timeout image import input install "
+    "interrupted login module node_lost not_started oom output output_schema port processor "
+    "registry replay schedule_timeout signal spawn start_timeout tasks timeout trap volume"
 )
 # The values of `reason` in the events of failures. A cancellation's reason can be any text.
 FAILURE_REASONS: Final = {

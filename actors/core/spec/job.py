@@ -62,7 +62,6 @@ from actors.core.text.workspace_refusals import (
     NOT_IN_DEFINITIONS,
     OTHER_TYPE,
     fresh_folder_remedy,
-    overruled_checkpoint,
     workspace_remedy,
 )
 from actors.errors import InvalidSpec, TooLarge
@@ -236,8 +235,6 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
             yield (key,), _without_attempts("max_attempts")
     if obj.get("retry_for") and not (obj.get("retry") or obj.get("on_failure")):
         yield ("retry_for",), _without_attempts("retry.max_attempts")
-    if overruled := overruled_checkpoint(obj):
-        yield ("checkpoint",), overruled
     if _has_line_in_cmd(obj):
         yield ("cmd",), _LINE_IN_CMD
     yield from gpu_variable_warnings(obj)

@@ -1,11 +1,9 @@
-"""Say which jobs can't have a `workspace`, and what it overrules. Clients ask too, as nodes do."""
+"""Say which jobs can't have a `workspace`. Clients ask too, as nodes do."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any, Final
-
-from actors.model.notice import Notice
 
 FRESH_FOLDER: Final = "to give each job a fresh folder, use `project` (--project) instead"
 _FRESH_CONTAINER: Final = "to give each job a fresh folder, use `files` (--send) or `build` alone"
@@ -50,27 +48,6 @@ def workspace_remedy(job: Mapping[str, Any]) -> str:
 def fresh_folder_remedy(job: Mapping[str, Any]) -> str:
     """Return how a job gets its files without a workspace."""
     return _FRESH_CONTAINER if job.get("type") == "container" else FRESH_FOLDER
-
-
-def overruled_checkpoint(job: Mapping[str, Any]) -> Notice | None:
-    """Return a notice if a job's workspace overrules its `checkpoint`, as that is written."""
-    if not job.get("workspace") or "checkpoint" not in job:
-        return None
-    checkpoint = _mapping(job, "checkpoint")
-    if any(key.startswith("wait") for key in checkpoint):
-        text = (
-            "`checkpoint.wait` has no effect, because a run always waits for its workspace's node"
-        )
-    elif not checkpoint.get("folder"):
-        text = (
-            "this `checkpoint` has no effect, because in a workspace an interrupted job always "
-            "runs again among all of its files"
-        )
-    else:
-        return None
-    return Notice(
-        "overruled_checkpoint", text, f"remove the setting or, {fresh_folder_remedy(job)}"
-    )
 
 
 def _works_elsewhere(job: Mapping[str, Any]) -> bool:

@@ -14,6 +14,7 @@ from typing import Literal
 import msgspec
 
 from actors.core import job
+from actors.core.alert.held_runs import with_hold_alert
 from actors.core.consumer.commit import finish_batch
 from actors.core.job.attempt.abandonment import (
     Awaited,
@@ -95,7 +96,7 @@ class AttemptEnd:
         view, attempt = self._view, self._attempt
         if self._spec.batch is not None and exit_ is not None and exit_.output:
             return finish_batch(view, attempt, ending, exit_.output, now_ms=now_ms, rand=rand)
-        return job.finish(view, attempt, ending, now_ms=now_ms, rand=rand)
+        return with_hold_alert(view, job.finish(view, attempt, ending, now_ms=now_ms, rand=rand))
 
     def _submit_finish(self, txn: Txn, ending: job.Ending) -> Ask:
         """After a failed try, submit the finish alone, so that nothing else can hold it up."""
@@ -106,7 +107,8 @@ class AttemptEnd:
 
     def lose(self, now_ms: int, rand: float) -> Iterator[Effect]:
         """Finish the attempt as lost with its job supervisor."""
-        if txn := job.lost_by_own_node(self._view, self._attempt, now_ms=now_ms, rand=rand):
+        loss = job.lost_by_own_node(self._view, self._attempt, now_ms=now_ms, rand=rand)
+        if txn := with_hold_alert(self._view, loss):
             self.is_submitted = True
             yield alone(txn, EndStep(self._attempt, "finish"))
 

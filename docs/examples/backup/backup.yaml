@@ -21,6 +21,7 @@ placement: {node: vm}
 # The archives stay on that node. To survive the loss of its disk, also upload them:
 # paths: [{path: "*.tar.gz", to: "s3://backups/notes/"}]
 artifacts: {paths: ["*.tar.gz"], keep: 30d}
+idempotent: true
 retry: {max_attempts: 3, delay: 1m}
 timeout: 1h
 trigger: {cron: "0 3 * * *", timezone: Europe/Berlin}

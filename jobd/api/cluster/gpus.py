@@ -14,6 +14,7 @@ from actors import limits
 from actors.core.cluster.gpu_pause import UNTIL_RESUMED, paused
 from actors.core.gpu.admission import CardRoom
 from actors.core.job.display.display_name import display_name
+from actors.core.job.stopping.interrupted import may_start_again
 from actors.core.placement import NodeRoom
 from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.core.store.view import View
@@ -32,9 +33,13 @@ ROUTES: Final = Routes()
 
 
 class GpuPauseBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """How long to pause the GPUs, such as `3h`. By default, the pause lasts until you resume."""
+    """How long to pause the GPUs, such as `3h`. By default, the pause lasts until you resume.
+
+    With `let_finish`, the pause only keeps new jobs off the GPUs.
+    """
 
     duration: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] | None = None
+    let_finish: bool = False
 
 
 class GpuQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -90,8 +95,8 @@ def _measured(gpu: GpuView, card: CardReport) -> GpuView:
 async def pause_gpus(call: Call[ChangeQuery, GpuPauseBody]) -> Reply:
     """Free a node's GPUs for other programs, such as a game.
 
-    Jobs that hold a GPU get their stop signal and grace period. They restart later from their
-    checkpoints, and no failure is counted. A new pause replaces the current one.
+    Jobs that hold a GPU get their stop signal and grace period. Those that allow it restart later,
+    and the others end as interrupted. A new pause replaces the current one.
     """
     until_ms, duration = UNTIL_RESUMED, call.body.duration
     if duration is not None:
@@ -102,7 +107,7 @@ async def pause_gpus(call: Call[ChangeQuery, GpuPauseBody]) -> Reply:
                 remedy="Give a duration such as 3h, or none to pause until you resume.",
             )
         until_ms = call.clock() + left_ms
-    return await _pause_until(call, until_ms)
+    return await _pause_until(call, until_ms, lets_finish=call.body.let_finish)
 
 
 @ROUTES.add("POST", "/nodes/{id}/gpus/resume", "write", "Resume a node's GPUs", returns=GpuPause)
@@ -111,10 +116,12 @@ async def resume_gpus(call: Call[ChangeQuery, None]) -> Reply:
     return await _pause_until(call, 0)
 
 
-async def _pause_until(call: Call[ChangeQuery, Any], until_ms: int) -> Reply:
+async def _pause_until(
+    call: Call[ChangeQuery, Any], until_ms: int, *, lets_finish: bool = False
+) -> Reply:
     node = node_in_path(call)
     stopping = call.gateway.stopping
-    revision = await stopping.pause_gpus(node.id, until_ms, call.clock())
+    revision = await stopping.pause_gpus(node.id, until_ms, call.clock(), lets_finish=lets_finish)
     if not (recorded := revision is not None):
         until_ms = stopping.pause_end_ms(node.id, call.clock())
     running = stopping.gpu_holders(node.id)
@@ -161,6 +168,7 @@ def _holders(view: View, node: NodeRoom, uuid: str) -> Iterator[GpuHolder]:
             job_id, task, attempt = keys.attempt_parts(key)
             job = view.get(keys.job(job_id))
             name, shown = (job.record.name, display_name(job.record)) if job else ("", "")
+            spec = view.get(keys.spec(job_id))
             yield GpuHolder(
                 job_id,
                 name,
@@ -170,4 +178,5 @@ def _holders(view: View, node: NodeRoom, uuid: str) -> Iterator[GpuHolder]:
                 grant.exclusive,
                 display_name=f"{name} (idle worker)".lstrip() if is_idle else shown,
                 idle_worker=is_idle,
+                restarts=is_idle or spec is None or may_start_again(spec.record),
             )

@@ -177,11 +177,15 @@ class Cluster:
             )
         )
 
-    async def pause_gpus(self, node: str, until_ms: int) -> int:
-        """Keep jobs off a node's GPUs until a moment; 0 ends the pause. Raises NotFound."""
+    async def pause_gpus(self, node: str, until_ms: int, *, lets_finish: bool = False) -> int:
+        """Keep jobs off a node's GPUs until a moment; 0 ends the pause. Raises JobdError."""
         return await self._write(
             lambda: node_state.pause_gpus(
-                self._state, node, until_ms=until_ms, now_ms=self._clock.now_ms()
+                self._state,
+                node,
+                until_ms=until_ms,
+                now_ms=self._clock.now_ms(),
+                lets_finish=lets_finish,
             )
         )
 
@@ -269,7 +273,9 @@ class Cluster:
         ):
             now_ms = self._clock.now_ms()
             await self._write(
-                lambda: node_state.drain(view, node, "requeue", by_ms=0, now_ms=now_ms)
+                lambda: node_state.drain(
+                    view, node, "requeue", by_ms=0, now_ms=now_ms, is_leaving=True
+                )
             )
 
     def _without(self, node: str) -> ChangeEpoch:

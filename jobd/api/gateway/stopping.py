@@ -40,13 +40,18 @@ class Stopping:
         await self._stop(StopLocally(cancels=dict.fromkeys(attempts, brief(reason))))
         return None
 
-    async def pause_gpus(self, node: str, until_ms: int, now_ms: int) -> int | None:
-        """Pause a node's GPUs, or resume them with 0. Ending a recorded pause needs a quorum."""
+    async def pause_gpus(
+        self, node: str, until_ms: int, now_ms: int, *, lets_finish: bool = False
+    ) -> int | None:
+        """Pause a node's GPUs, or resume them with 0.
+
+        It needs a quorum to end a recorded pause, or to let the running jobs finish.
+        """
         try:
-            revision = await self._cluster.pause_gpus(node, until_ms)
+            revision = await self._cluster.pause_gpus(node, until_ms, lets_finish=lets_finish)
         except (NoQuorum, OutcomeUnknown):
             ends_recorded = not until_ms and paused_until_ms(self._view, node, now_ms)
-            if node != self._node or ends_recorded or not self._cluster.stale_ms:
+            if node != self._node or ends_recorded or lets_finish or not self._cluster.stale_ms:
                 raise
             await self._stop(StopLocally(paused_until_ms=until_ms))
             return None

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.attention.earlier_defaults import added_codes, earlier_defaults_item
 from actors.core.attention.failures import PastFailures, is_settled_by_deletion
+from actors.core.attention.held_runs import held_runs_item
 from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
 from actors.core.attention.pauses import is_paused, is_settled_by_pause
@@ -98,6 +99,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
     items += await _of_earlier_defaults(view)
+    items += [each async for each in _of_workspaces(view)]
     items += [*gates, *live.of_pools(gateway), *await live.of_pool_waits(gateway)]
     try:
         items += [each async for each in live.of_maps(gateway, now_ms, from_ms)]
@@ -221,6 +223,12 @@ async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:
     async for key, entry in paced(walk(gateway.view, keys.DELETIONS)):
         lost.add(key, entry.record)
     return lost.items()
+
+
+async def _of_workspaces(view: View) -> AsyncIterator[Item]:
+    async for _, entry in paced(walk(view, keys.WORKSPACES)):
+        if item := held_runs_item(view, entry.record):
+            yield item
 
 
 async def _of_earlier_defaults(view: View) -> Iterable[Item]:

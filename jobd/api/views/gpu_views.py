@@ -13,6 +13,7 @@ class GpuHolder(msgspec.Struct, frozen=True):
     """An attempt that has reserved GPU memory. If `exclusive`, no other job may use the GPU.
 
     An `idle_worker` keeps the reservation of this attempt, which has finished, for the next call.
+    Unless a job `restarts`, a pause would end it.
     """
 
     job: str
@@ -24,6 +25,7 @@ class GpuHolder(msgspec.Struct, frozen=True):
     use: GpuUse | None = None
     display_name: str = ""
     idle_worker: bool = False
+    restarts: bool = True
 
 
 class ForeignProcess(msgspec.Struct, frozen=True):

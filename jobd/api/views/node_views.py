@@ -27,9 +27,9 @@ class DrainView(msgspec.Struct, frozen=True):
     """A drain in progress.
 
     In the mode `finish`, running jobs may finish until the deadline, if there is one, and are then
-    requeued. In the mode `requeue`, they are moved to other nodes immediately. `running` counts the
-    attempts that are still on the node. At 0 the node is drained, and it stays drained until you
-    uncordon it.
+    interrupted. In the mode `requeue`, they are moved to other nodes immediately. `running` counts
+    the attempts that are still on the node. At 0 the node is drained, and it stays drained until
+    you uncordon it.
     """
 
     mode: DrainMode

@@ -2,7 +2,7 @@
 
 0      success          1      the change of a node failed
 own    the job's own exit code, with `run`, `wait`, `--wait` and `--follow`
-       (124 timed out, 128+n signal, 70 lost, 130 cancelled)
+       (124 timed out, 128+n signal, 70 interrupted or lost, 130 cancelled)
 64     usage            66     not found          69     no node reachable
 70     server error     74     output lost        75     timed out waiting
 76     conflict         77     credential         78     invalid spec
@@ -70,6 +70,7 @@ _CLUSTER_VARIABLES: Final = ("JOBD_URL", "JOBD_DATA", "JOBD_CONTEXT", "JOBD_ADDR
 _BY_REASON: Final = {
     "gpu_lost": _LOST,
     "idle_timeout": OUT_OF_TIME,
+    "interrupted": _LOST,
     "lost": _LOST,
     "node_lost": _LOST,
     "oom": _KILLED,

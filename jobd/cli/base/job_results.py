@@ -14,6 +14,7 @@ from jobd.cli.base.session import STATES
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items, run_flow
 from jobd.client.job_names import Job
+from jobd.client.lasting_folder import has_lasting_folder
 
 
 def _is_finished(job: Job) -> bool:
@@ -27,7 +28,7 @@ def has_results(client: Client, job: Job) -> bool:
     detail = client.call(Ops.get_job(job["id"]))
     if job["state"] == "succeeded" and (detail.get("output_kept") or _has_output(client, job)):
         return True
-    is_resumable = detail["spec"].get("checkpoint", {}).get("folder")
+    is_resumable = has_lasting_folder(detail["spec"])
     if is_resumable and job["state"] != "succeeded" and not detail.get("has_saved", True):
         return False  # its artifacts are only logs, or files that you have sent
     return bool(detail.get("left_files")) or has_checkpoint(detail) or _has_artifacts(client, job)

@@ -16,6 +16,7 @@ from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, use_lines
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import (
     because,
+    is_attended,
     item_lines,
     note,
     output_option,
@@ -26,6 +27,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.cluster.gpu_pause import offer_to_wait
 from jobd.cli.cluster.gpu_trial import GpuTrial
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.specs.working_directory import read_job_file
@@ -86,16 +88,16 @@ def pause(session: Session, reference: str | None, duration: str | None, form: s
     """Free a node's GPUs now, for example to play a game.
 
     Jobs that hold a GPU get their stop signal and grace period, so they can save a checkpoint.
-    They restart after the pause, and no failure is counted. Other jobs keep running.
+    Those that allow it restart after the pause, and the others end as interrupted. On a terminal,
+    this command first names the others, and offers to wait for them. Jobs without a GPU keep
+    running.
 
     You can leave out NODE if only one node has GPUs.
     """
-    _show_pause(
-        form,
-        session.client.call(
-            Ops.pause_gpus(_gpu_node(session, reference), body={"duration": duration})
-        ),
-    )
+    node = _gpu_node(session, reference)
+    if is_attended():
+        offer_to_wait(session, node, duration)
+    _show_pause(form, session.client.call(Ops.pause_gpus(node, body={"duration": duration})))
 
 
 @gpu.command()

@@ -91,7 +91,7 @@ class GpuTrial:
                 if self._allocates(job):
                     self._measure(job, before)
                     self._evict(job, pause)
-            finally:  # before the pause ends, or the job would start again
+            finally:
                 if not self._call(Ops.get_job(job))["finished_at"]:
                     self._call(Ops.cancel_job(job))
         _soon(lambda: all(card["state"] == "ok" for card in self._cards()) and not self._held(job))

@@ -229,13 +229,14 @@ def uncordon(session: Session, reference: str, form: str) -> None:
 @click.option(
     "--mode",
     type=click.Choice(["finish", "requeue"]),
-    help="Let running jobs finish, or stop them and requeue them on other nodes.  "
+    help="Let running jobs finish, or stop them all and start them again on other nodes.  "
     "[default: finish]",
 )
 @click.option(
     "--deadline",
     metavar="DURATION",
-    help="Requeue any jobs that are still running after this long, such as 10m.",
+    help="Interrupt any jobs that are still running after this long, such as 10m. Only those that "
+    "allow it start again.",
 )
 @click.option(
     "--wait",
@@ -246,7 +247,7 @@ def uncordon(session: Session, reference: str, form: str) -> None:
 @click.option(
     "--evacuate",
     is_flag=True,
-    help="Requeue the jobs, unless you give --mode or --deadline. Then copy the data that only "
+    help="Interrupt the jobs, unless you give --mode or --deadline. Then copy the data that only "
     "this node has to other nodes and move its workspaces, or fail.",
 )
 @output_option
@@ -261,8 +262,9 @@ def drain(
     form: str,
 ) -> None:
     """Cordon a node, and let its jobs finish or move them to other nodes."""
-    mode = mode or ("requeue" if evacuate and not deadline else "finish")
-    body = {"mode": mode, "deadline": deadline, **({"evacuate": True} if evacuate else {})}
+    body: dict[str, Any] = {"mode": mode or "finish", "deadline": deadline}
+    if evacuate:
+        body |= {"evacuate": True, "deadline": deadline or (None if mode else "0s")}
     shown = session.client.call(Ops.drain_node(node_id(session, reference), body=body))
     _note_staying_work(shown)
     if not (waits or evacuate):

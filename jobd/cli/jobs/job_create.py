@@ -11,7 +11,6 @@ import click
 
 from actors.core.text.workspace_refusals import (
     fresh_folder_remedy,
-    overruled_checkpoint,
     workspace_remedy,
 )
 from jobd.cli.base.client import Client
@@ -173,7 +172,6 @@ def _start(
     if request.sweeps:
         _start_sweep(session, request, typed, options)
         return
-    _warn_of_overruled_flags(request, spec, options)
     session.resumed = request.resume or ""
     before = session.before = before_get(options["get"] if request.stays else ())
     with ExitStack() as stack:
@@ -296,17 +294,6 @@ def _check_sweep(typed: TypedLine, file: str | None, workspace_flag: str | None)
 
 def _values(spec: Spec) -> dict[str, Any]:
     return values_of(spec) if isinstance(spec, Document) else spec
-
-
-def _warn_of_overruled_flags(request: Request, spec: Spec, options: dict[str, Any]) -> None:
-    """Warn of the flags for `checkpoint` that leave no trace in the spec, which the node checks."""
-    asked: dict[str, Any] = {}
-    if "checkpoint=null" in options["settings"]:
-        asked = {"checkpoint": None}
-    elif options["checkpoint"] and options["resumable"] and not request.resume:
-        asked = {"checkpoint": {}}
-    if asked and (notice := overruled_checkpoint(_values(spec) | asked)):
-        report(notice)
 
 
 def _check_definition(noun: str, request: Request, *, is_run: bool) -> None:

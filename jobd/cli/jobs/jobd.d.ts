@@ -152,7 +152,7 @@ declare namespace JobD {
     /** Decides what happens if a scheduled run is due while the previous run is still active. */
     timezone?: string;
     overlap?: "skip" | "queue_one" | "queue_all" | "cancel_previous" | "allow";
-    /** Whether a run may start again on another node if its node is lost. */
+    /** Whether a run may start again after an interruption, such as the loss of its node. */
     idempotent?: boolean;
     retry?: { max_attempts?: number; [setting: string]: unknown };
     placement?: { node?: string; spread?: boolean; labels?: Record<string, string> };

@@ -19,6 +19,7 @@ from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, needing_run_scope
 from jobd.client.endpoints import Ops
+from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import files_text
 
@@ -54,9 +55,9 @@ def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
 
 def _is_plain_success(job: dict[str, Any]) -> bool:
     """Return whether a resumable job's ending has only one line of the terminal for its files."""
-    is_resumable = job.get("spec", {}).get("checkpoint", {}).get("folder")
+    is_resumable = has_lasting_folder(job.get("spec", {}))
     is_plain = job["state"] == "succeeded" and not shown_notices(job)
-    return bool(is_resumable) and is_plain and len(job.get("left_files", ())) == 1 and is_watched()
+    return is_resumable and is_plain and len(job.get("left_files", ())) == 1 and is_watched()
 
 
 def _has_only_checkpoints(job: dict[str, Any]) -> bool:
@@ -64,8 +65,8 @@ def _has_only_checkpoints(job: dict[str, Any]) -> bool:
     spec = job.get("spec", {})
     if "artifacts" not in spec or shown_notices(job):
         return False
-    is_resumable = spec.get("checkpoint", {}).get("folder")
-    return bool(is_resumable) or all(left["place"] == "checkpoint" for left in job["left_files"])
+    places = {left["place"] for left in job["left_files"]}
+    return has_lasting_folder(spec) or places <= {"checkpoint"}
 
 
 def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:
@@ -111,7 +112,7 @@ def note_left_files(client: Client, job: dict[str, Any]) -> None:
 
 def _may_have_unrecorded_folder(job: dict[str, Any]) -> bool:
     """Only its node knows whether it keeps the files of a quick job."""
-    if job.get("left_files") or "checkpoint" in job.get("spec", {}):
+    if job.get("left_files") or {"checkpoint", "workspace"} & job.get("spec", {}).keys():
         return False
     return job["state"] in ("succeeded", "cancelled")
 

@@ -31,6 +31,7 @@ from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.job_download import TaskFiles, incomplete_download, skipped_file
+from jobd.client.lasting_folder import has_lasting_folder
 from jobd.files.transfer import Progress, in_thread
 from jobd.notices import ignoring, report
 
@@ -46,7 +47,7 @@ class LiveFiles:
 
     def __init__(self, client: Client, job: dict[str, Any], task: int, checkpoint: bool) -> None:
         self._client, self._job, self._task, self._checkpoint = client, job, task, checkpoint
-        if checkpoint and job["spec"].get("checkpoint", {}).get("folder"):
+        if checkpoint and has_lasting_folder(job["spec"]):
             self._checkpoint = bool(self._items(""))  # or else its folder is its checkpoint
 
     def listing(self, path: str) -> list[Item]:

@@ -74,8 +74,8 @@ _OPTIONS: Final = (
         type=JOB,
         metavar="JOB",
         help="Continue this finished job from its checkpoint. Other flags and a command override "
-        "its spec. The old spec isn't used if you give -f, or a command for a job that isn't "
-        "--resumable.",
+        "its spec. The old spec isn't used if you give -f, or a command for a job that has neither "
+        "--resumable nor --workspace.",
     ),
     click.option(
         "--sweep",
@@ -128,7 +128,6 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
     """Remove the request's flags from `options`, and return them. Raises Failure for a conflict."""
     request = Request(*map(options.pop, Request._fields))
     ctx.ensure_object(Session).use = dict(options.pop("use"))
-    options["checkpoint"] |= request.resume is not None
     if request.detach and request.stays:
         raise Failure(
             "--detach can't be combined with --wait, --follow, --interactive or --forward",
@@ -143,7 +142,6 @@ def take_request(ctx: click.Context, options: dict[str, Any]) -> Request:
         )
     if options["workspace"] is not None:
         options["project"] = options["project"] or options["workspace"]
-        options["resumable"] = True
     if options["build"] is not None:
         _check_build(options)
     if request.file is not None:

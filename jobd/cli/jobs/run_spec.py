@@ -40,6 +40,7 @@ from jobd.cli.specs.job_spec import (
 )
 from jobd.cli.specs.program import with_typed_program
 from jobd.client.endpoints import Ops
+from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.spec_changes import changed
 
 
@@ -80,7 +81,7 @@ def spec_of(
     options: dict[str, Any],
 ) -> dict[str, Any]:
     """Return the spec that a command and its flags describe. Raises Failure."""
-    spec = with_typed_program(make_spec(name, words, argv, **options))
+    spec = with_typed_program(make_spec(name, words, argv, **_for_request(request, options)))
     return _completed(spec, request, options)
 
 
@@ -90,8 +91,12 @@ def inherits(session: Session, request: Request, command: Sequence[str] | None) 
         return False
     if not command:
         return True
-    old = session.client.call(Ops.get_job(request.resume))["spec"]
-    return bool(old.get("checkpoint", {}).get("folder"))
+    return has_lasting_folder(session.client.call(Ops.get_job(request.resume))["spec"])
+
+
+def _for_request(request: Request, options: dict[str, Any]) -> dict[str, Any]:
+    """A resume that inherits no spec needs a checkpoint of its own."""
+    return options | {"checkpoint": True} if request.resume is not None else options
 
 
 def resumed(
@@ -144,7 +149,7 @@ def spec_in(file: str, name: str | None, request: Request, options: dict[str, An
     check_build_flags(options, partial(values_of, document))
     own = {"name": name, "image": options["image"], "interactive": request.interactive or None}
     document = with_input(document, options["inputs"])
-    keys = keys_of(options | {"inputs": ()})
+    keys = keys_of(_for_request(request, options) | {"inputs": ()})
     keys |= {key: value for key, value in own.items() if value is not None}
     if options["env_file"]:
         with suppress(InvalidSpec, TooLarge):  # the node reports the spec's problems

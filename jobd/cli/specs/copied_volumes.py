@@ -80,7 +80,9 @@ def _with_changes(artifacts: Any, homes: dict[str, str]) -> Any:
 def _check_resumable(spec: dict[str, Any], copied: list[dict[str, Any]]) -> None:
     """Refuse now what the node would refuse only at the job's turn. Raises Failure."""
     checkpoint, cwd = spec.get("checkpoint"), PurePosixPath(str(spec.get("cwd")))
-    is_resumable = isinstance(checkpoint, dict) and checkpoint.get("folder")
+    is_resumable = spec.get("workspace") or (
+        isinstance(checkpoint, dict) and checkpoint.get("folder")
+    )
     if not is_resumable or (spec.get("placement") or {}).get("pool") or _WORK.is_relative_to(cwd):
         return
     if any(_target(each).is_relative_to(_WORK) for each in copied):

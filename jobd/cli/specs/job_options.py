@@ -151,7 +151,8 @@ _OPTIONS: Final = (
     click.option(
         "--resumable",
         is_flag=True,
-        help="Continue in the same working directory after an interruption, a retry or a resume.",
+        help="The command can resume: after an interruption, start it again among its files. A "
+        "retry or a resume gets those files too.",
     ),
     click.option(
         "--checkpoint",
@@ -222,7 +223,7 @@ _OPTIONS: Final = (
     click.option(
         "--workspace",
         metavar="DIR",
-        help="Like --resumable --project DIR, but in a folder that lasts on its node, so each run "
+        help="Like --project DIR, but in a folder that lasts on its node, so each run "
         "finds the files of the earlier runs. A container has its image's packages.",
     ),
     click.option(

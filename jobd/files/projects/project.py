@@ -142,7 +142,7 @@ def with_project(
     keys["python"] = None
     if job.get("python") is None:
         keys["python"], local_python = python_of(folder, resumed_python)
-    if job.get("checkpoint") is not None:  # other jobs can't be resumed
+    if job.get("checkpoint") is not None or job.get("workspace"):  # other jobs can't be resumed
         keys["environment"][FROM_PROJECT] = marks_of(job, keys)
     if local_python:  # it gets no mark, so that a resume keeps it
         keys["environment"][PROJECT_PYTHON] = local_python

@@ -272,12 +272,6 @@ def test_malformed_date(reader, follow):
 # Workspaces
 
 
-def test_overruled_checkpoint(reader, follow):
-    reader.write({"requirements.txt": ""})
-    step = typing("--project", "jobctl run --project . --checkpoint -- true")
-    follow(f"{IN_WORKSPACE} --checkpoint -- true", step)
-
-
 def test_workspace_files_replaced(reader, follow):
     def get(reader, screen):
         return reader.type(f"{IN_WORKSPACE} {screen.advice('--get')} -- true")

@@ -62,7 +62,9 @@ def test_a_job_has_its_memory_and_gives_way_to_a_game(
     )
     file = tmp_path / "pid"
     wanted = {"gpu": {"memory": "4GiB"}}
-    job_id = node.submit(shell=f"echo $$ > {file}; exec sleep 60", resources=wanted)
+    job_id = node.submit(
+        shell=f"echo $$ > {file}; exec sleep 60", resources=wanted, idempotent=True
+    )
     pid = int(until(lambda: file.exists() and file.read_text()))
     machine.set(RTX_4090 | {"used": 6 * GIB, "process": f"{pid} {6 * GIB}"})
     total = 24 * GIB - GIB // 2 - GIB // 4

@@ -467,32 +467,6 @@ def test_the_hint_of_compare_takes_only_the_runs_of_this_folder(project, tmp_pat
         assert sorted(row.split()[0] for row in rows) == own
 
 
-@pytest.mark.parametrize(
-    ("flags", "count"),
-    [
-        ("--set checkpoint=null", 1),
-        ("--checkpoint", 1),
-        ("--set checkpoint.wait=1h", 1),
-        ("-f null.yaml", 1),
-        ("-f empty.yaml", 1),
-        ("-f plain.yaml --checkpoint", 1),
-        ("-f plain.yaml --set checkpoint=null", 1),
-        ("-f plain.yaml", 0),
-        ("--resumable", 0),
-        ("--checkpoint --set ignore=[overruled_checkpoint]", 0),
-    ],
-)
-def test_a_checkpoint_setting_that_the_workspace_overrules_gets_a_warning(project, flags, count):
-    plain = "name: train\ncmd: 'true'\nworkspace: .\n"
-    endings = {"plain": "", "null": "checkpoint: null", "empty": "checkpoint: {}"}
-    project.write(**{f"{name}.yaml": plain + ending for name, ending in endings.items()})
-    if flags.startswith("-f"):
-        ran = project.jobctl("run", "-d", *flags.split(), code=0)
-    else:
-        ran = project.run("true", "-d", *flags.split())
-    assert ran.err.count("[overruled_checkpoint]") == count
-
-
 def test_a_detached_run_names_the_job_ahead(project):
     board = project.start("true", "--name", "tensorboard")
     assert "the job is waiting for job tensorboard" in project.run("true", "-d").err

@@ -176,3 +176,10 @@ def length(text: str) -> int:
 @jobd.job(concurrency={"key": "u-${input.user}-${input.plan}", "max": 1})
 def greet(user: str = "guest", plan: str = "free") -> str:
     return user
+
+
+@jobd.job
+def note_start(path: str) -> None:
+    with Path(path).open("a") as file:
+        file.write("start\n")
+    time.sleep(600)

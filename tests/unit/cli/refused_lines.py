@@ -6,7 +6,7 @@ TRAIN = "-- python train.py"
 KUBERNETES = {
     "a workspace": (
         f"--gpu 1 --workspace . --get model/ {TRAIN}",
-        f"--image IMAGE --send . --resumable --gpu 1 --get model/ {TRAIN}",
+        f"--image IMAGE --send . --gpu 1 --get model/ {TRAIN}",
     ),
     "a project": (f"--project . --extra gpu {TRAIN}", f"--image IMAGE --send . {TRAIN}"),
     "a project and an image": (f"--project . --image x {TRAIN}", f"--send . --image x {TRAIN}"),
@@ -27,7 +27,7 @@ KUBERNETES = {
     ),
 }
 RAY = {
-    "a workspace": (f"--workspace . --gpu 1 {TRAIN}", f"--project . --resumable --gpu 1 {TRAIN}"),
+    "a workspace": (f"--workspace . --gpu 1 {TRAIN}", f"--project . --gpu 1 {TRAIN}"),
     "a build": (f"--build . --get model/ {TRAIN}", f"--project . --get model/ {TRAIN}"),
     "a build without a command": ("--build .", "--project . -- COMMAND"),
     "an image": (f"--image x --send . {TRAIN}", f"--project . {TRAIN}"),

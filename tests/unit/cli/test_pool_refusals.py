@@ -121,5 +121,5 @@ def test_a_spec_gets_advice_in_its_own_words(served, jobctl, tmp_path, kind, key
 @pytest.mark.parametrize(("image", "more"), [("--image=x", " --send ."), ("--build=.", "")])
 def test_a_sweep_of_containers_in_a_workspace_is_given_fresh_folders(jobctl, image, more):
     ran = jobctl("run", "-d", "--sweep", "n=1,2", "--workspace", ".", image, "--", "true")
-    assert f"--resumable{more} -d --sweep n=1,2 {image} -- true`" in " ".join(ran.err.split())
+    assert f"run{more} -d --sweep n=1,2 {image} -- true`" in " ".join(ran.err.split())
     assert not Path(".jobd-workspace").exists()

@@ -73,7 +73,7 @@ def end(request):
 def test_a_shutdown_loses_a_started_job_without_a_checkpoint(
     end, started_ms, policy, outcome, state
 ):
-    exit_ = replace(killed(SHUTDOWN), code=0, started_ms=started_ms)
+    exit_ = replace(killed(SHUTDOWN), code=0 if started_ms else None, started_ms=started_ms)
     record, _ = end(exit_, checkpoint=None, node_lost=NodeLost(then=policy))
     assert (record.last[-1].outcome, record.state) == (outcome, state)
 

@@ -11,7 +11,6 @@ from actors.core.job.attempt.launch import ending
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model.end_cause import Interruption
 from actors.model.gpu import GpuGrant, GpuRequest
-from actors.model.spec import Retry
 from tests.unit.jobs.given import Given
 from tests.unit.jobs.gpu_node import GIB, card
 
@@ -37,9 +36,9 @@ def test_who_gives_way(changes: dict[str, object], why: Interruption | None) -> 
     assert gives_way(HELD, [card(1, 8, state="lost"), measured]) == why
 
 
-def test_what_gives_way_starts_again_and_counts_nothing() -> None:
+def test_an_idempotent_job_that_gives_way_starts_again_and_counts_nothing() -> None:
     given = Given()
-    job_id = given.accept(gpu=GpuRequest(1, GIB, "shared"), retry=Retry(max_attempts=1))
+    job_id = given.accept(gpu=GpuRequest(1, GIB, "shared"), idempotent=True)
     attempt = given.claim(job_id, gpus=HELD)
     running = job.HeldAttempt("running")
     action = job.slot_action(

@@ -86,7 +86,7 @@ def test_finish_waits_until_the_deadline_and_requeue_does_not() -> None:
     drain(given, "finish", given.now + 1_000)
     assert action(given, attempt) == job.Leave()
     given.now += 1_000
-    assert action(given, attempt) == job.SendKill(DRAINED)
+    assert action(given, attempt) == job.SendKill("evicted: drain: its node is draining")
     drain(given, "requeue")
     assert action(given, attempt) == job.SendKill(DRAINED)
     assert action(given, attempt, None) == job.SendKill(DRAINED), "a start may be under way"

@@ -35,7 +35,7 @@ from actors.model.codec import SCHEMA, encode
 from actors.model.gpu import GpuRequest
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
-from actors.model.spec import JobSpec, Placement, Retry, Trigger
+from actors.model.spec import Checkpoint, JobSpec, Placement, Retry, Trigger
 from jobd.cli.base.progress import why_lines
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from tests.sim.jobs.workspace import ID, IN_WORKSPACE
@@ -74,8 +74,11 @@ def _lose_node(it, job_id, attempt):
     ],
     ids=["hold", "lost node", "preemption", "retry"],
 )
-def test_an_interrupted_run_keeps_its_turn_until_it_is_cancelled(it, interrupt):
-    training, evaluation = it.run(retry=Retry(max_attempts=2)), it.run(priority=100, preempt=True)
+def test_a_resumable_run_keeps_its_turn_until_it_is_cancelled(it, interrupt):
+    training = it.run(
+        retry=Retry(max_attempts=2), checkpoint=Checkpoint(folder=True, is_chosen=True)
+    )
+    evaluation = it.run(priority=100, preempt=True)
     interrupt(it, training, it.claim(training))
     assert it.waits_for(evaluation) == "workspace"
     it.commit(job.cancel(it.state, training, "", it.now))

@@ -34,7 +34,7 @@ class Project(Given):
         self.finish(attempt)
 
     def run(self, **spec):
-        return self.accept(**IN_WORKSPACE, **spec)
+        return self.accept(**IN_WORKSPACE | spec)
 
     def waits_for(self, job_id, **who):
         claim = self.try_claim(job_id, **who)

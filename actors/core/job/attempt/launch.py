@@ -17,6 +17,7 @@ from actors.core.job.apps.deployed import misfit
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.job.files.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, with_cause
+from actors.core.job.stopping.interrupted import may_start_again
 from actors.core.job.stopping.stop_reasons import (
     DRAINED,
     EVICTED,
@@ -350,7 +351,8 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
     if _is_lost_at_shutdown(exit_, spec):
         return replace(LOST, cause="shutdown", detail="its machine was shut down")
     if exit_.reason == "killed":
-        return _killed(failed, exit_.kill_reason)
+        is_last = _has_started(exit_) and not may_start_again(spec)
+        return _killed(failed, exit_.kill_reason, is_last=is_last)
     if reason == "spawn" and released_cause(reason, exit_.detail) == "no_checkpoint":
         return _killed(failed, NO_CHECKPOINT)  # before its node was upgraded
     if spec.durable and (number := SUSPENSIONS.get(failed.reason)):
@@ -364,7 +366,13 @@ def _is_lost_at_shutdown(exit_: ExitRecord, spec: JobSpec) -> bool:
     """A job that can continue, or that hasn't started, is merely interrupted by a shutdown."""
     if exit_.reason != "killed" or exit_.kill_reason != SHUTDOWN:
         return False
-    return spec.checkpoint is None and exit_.started_ms > 0
+    return not spec.can_resume and _has_started(exit_)
+
+
+def _has_started(exit_: ExitRecord) -> bool:
+    """An attempt that was killed before its start has no start time, or that of its end."""
+    has_exited = exit_.code is not None or exit_.signal is not None
+    return has_exited or exit_.started_ms not in (0, exit_.ended_ms)
 
 
 def late_ending(exit_: ExitRecord | None) -> Ending | None:
@@ -382,13 +390,15 @@ def late_ending(exit_: ExitRecord | None) -> Ending | None:
     )
 
 
-def _killed(failed: Ending, why: str) -> Ending:
-    """Return the ending of a killed attempt, which depends on the kill's reason."""
+def _killed(failed: Ending, why: str, *, is_last: bool = False) -> Ending:
+    """Return the ending of a killed attempt. If it `is_last`, an eviction is a failure."""
     if why == DRAINED:
         return with_cause(replace(failed, outcome="preempted", reason=why), "drain")
     if why.startswith(EVICTED):
         cause, detail = split_eviction(why)
-        return replace(failed, outcome="preempted", reason="evicted", cause=cause, detail=detail)
+        reason = DRAINED if cause == "drain" else "evicted"
+        evicted = replace(failed, reason=reason, cause=cause, detail=detail)
+        return evicted if is_last else replace(evicted, outcome="preempted")
     if why == ISOLATED:
         return with_cause(LOST, "isolation")
     if why == NO_CHECKPOINT:

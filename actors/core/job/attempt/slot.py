@@ -12,7 +12,7 @@ Rules:
 - The supervisor forgets an attempt only once its exit is recorded and the change feed shows that it
   was deleted.
 - When a drain requires it, a node kills its attempts just as it does for a stop.
-- An attempt that is held or displaced, or whose GPU is lost or reclaimed, ends as in a drain.
+- An attempt that is held or displaced, or whose GPU is lost or reclaimed, is killed too.
 - An isolated node starts nothing, and stops the attempts that have `on_isolation: stop`. It still
   gives way on its GPUs, and obeys a cancel (`local_stops.py`).
 - A node does nothing about an attempt in a pool unless its supervisor has the current epoch, or the
@@ -29,7 +29,7 @@ from typing import Literal
 
 import msgspec
 
-from actors.core.cluster.node_state import drain_ends
+from actors.core.cluster.node_state import asks_to_requeue, drain_ends
 from actors.core.cluster.pool_lease import heir, is_adopted, lease_of, node_of
 from actors.core.job.finish import Ending
 from actors.core.job.stopping.stop_reasons import CANCELLED, DRAINED, ISOLATED, eviction
@@ -130,6 +130,7 @@ def slot_action(
     job_id, index, _ = keys.attempt_parts(attempt_key)
     work = load(view, job_id, index)
     assert work is not None, "an attempt has its job and spec"
+    node = node_of(view, entry.record)
     is_left, kill = held is not None and held.phase == "left", ""
     if work.stopping:
         kill = work.job.cancel_reason or "stop"
@@ -141,8 +142,9 @@ def slot_action(
         if held is None or not (gives_way or work.spec.on_isolation == "stop"):
             return Leave()
         kill = eviction(gives_way) if gives_way else ISOLATED
-    elif drain_ends(view, node_of(view, entry.record), now_ms) and not (pool and heir(view, pool)):
-        kill = DRAINED
+    elif drain_ends(view, node, now_ms) and not (pool and heir(view, pool)):
+        is_asked = asks_to_requeue(view, node)
+        kill = DRAINED if is_asked else eviction(Interruption("drain"))
     elif gives_way:
         kill = eviction(gives_way)
     if kill:

@@ -10,10 +10,12 @@ from typing import Final
 
 from actors.core.cluster.node_names import name_of
 from actors.core.job.display.display_name import named
+from actors.core.job.display.holds import why_held
 from actors.core.job.display.notices import job_notices
+from actors.core.job.files.held_runs import interrupted_ahead
 from actors.core.job.files.moves import awaited_by
 from actors.core.job.files.workspace import awaited_run
-from actors.core.job.stopping.end_causes import cause_of
+from actors.core.job.stopping.end_causes import INTERRUPTIONS, cause_of
 from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.usual_node.choice import choose
 from actors.core.job.usual_node.nodes import present_absence_of, sole_node
@@ -23,24 +25,10 @@ from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.store.view import View
 from actors.core.text.stored_notices import without_repeats
 from actors.model import keys
-from actors.model.end_cause import EndCause
 from actors.model.ids import short_id
 from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 
-_INTERRUPTED: Final[dict[EndCause, str]] = {
-    "preemption": "for another job",
-    "gpu_pause": "by a GPU pause",
-    "gpu_reclaimed": "for another program on its GPU",
-    "gpu_lost": "by the loss of its GPU",
-    "shutdown": "by a shutdown of its machine",
-    "drain": "by a drain of its node",
-    "unmoved": "because its saved state can't move",
-    "vanished": "by a restart on its node",
-    "node_lost": "by the loss of its node",
-    "isolation": "because its node was cut off",
-    "restore": "by a restore of the cluster",
-}
 _TASKS_SEARCHED: Final = 16  # a list has a sentence for each of its jobs
 
 
@@ -50,6 +38,8 @@ def sentence_of(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
         return _finished(view, job_id, job) + _of_failed_task(view, job_id, job)
     if job.cancel_ms or job.stop:
         return "stopping"
+    if interrupted_ahead(job):
+        return f"on hold, {why_held(view, job)}"
     if job.is_held:
         is_running = view.count(keys.attempts_of(job_id))
         return "stopping for a hold" if is_running else f"on hold{_how_far(job)}"
@@ -127,7 +117,7 @@ def _scheduled(job: Job, spec: JobSpec) -> str:
 def _interrupted(view: View, job: Job) -> str:
     """Return "" unless the job was requeued. A retry clears the job's reason."""
     cause = cause_of(job.last[-1]) if job.last and job.reason == job.last[-1].reason else ""
-    why = _INTERRUPTED.get(cause)
+    why = INTERRUPTIONS.get(cause)
     if cause == "preemption" and view.get(keys.job(job.displaced_by)) is not None:
         why = f"for {named(view, job.displaced_by)}"
     return f"interrupted{_how_far(job)} {why}" if why else ""

@@ -17,9 +17,9 @@ def started_over_notice(view: View, job_id: str, job: Job) -> Notice | None:
         f"{attempt} started over at {start.counter} {start.first:.12g}, although an earlier "
         f"attempt had reached {start.counter} {start.reached:.12g}"
     )
-    if spec.record.checkpoint is None:
+    if not spec.record.can_resume:
         saving = "submit the job with `--resumable`, have the script save a checkpoint regularly"
-    elif spec.record.checkpoint.folder:
+    elif spec.record.is_resumable:
         saving = "have the script save a checkpoint regularly at a fixed path"
     else:
         saving = "have the script save a checkpoint regularly in `$JOBD_CHECKPOINT`"

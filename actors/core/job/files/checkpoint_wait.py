@@ -164,10 +164,10 @@ def way_out(view: View, node: str, spec: JobSpec) -> str | None:
 
 def survives_loss(spec: JobSpec, summary: Summary) -> bool:
     """Return whether a job is requeued after this attempt because it has a checkpoint."""
-    is_restartable = spec.checkpoint is not None and spec.server is None
+    if spec.checkpoint is None or spec.server is not None or not has_default_policy(spec):
+        return False
     has_vanished = cause_of(summary) in ("vanished", "node_lost", "isolation")
-    is_blameless = has_vanished or summary.reason == ENGINE_AWAY
-    return is_restartable and is_blameless and has_default_policy(spec)
+    return (has_vanished and spec.can_resume) or summary.reason == ENGINE_AWAY
 
 
 def fresh_start(view: View, work: Work, node: str, n: int) -> FreshStart | None:

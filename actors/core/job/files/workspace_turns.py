@@ -2,9 +2,10 @@
 
 Rules:
 - The transaction that accepts a run gives it its place in the workspace's `line`: behind all other
-  runs, except those that wait for a later time. No run ever gets in front of one that has started.
-- It is the turn of the first unfinished run. So a run keeps its turn through holds, interruptions
-  and retries, and nothing has to be written when it ends.
+  runs, except those that wait for a later time or are held for an interruption (`held_runs.py`). No
+  run ever gets in front of one that has started.
+- It is the turn of the first unfinished run. So a run keeps its turn through holds, restarts and
+  retries, and nothing has to be written to pass the turn on.
 - Accepts, claims, moves and the deletion all check `at(workspace)` and rewrite it, so only one of
   any two commits. A terminal state is final, so a stale view can only make a run wait longer.
 - An attempt that was given up may still be alive on its node. That node starts no other run until
@@ -23,6 +24,7 @@ from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import id_of, name_of
 from actors.core.job.files.checkpoint_wait import lasting_obstacles
+from actors.core.job.files.held_runs import interrupted_ahead
 from actors.core.job.files.workspace import (
     attempts_that_ran,
     check_not_lost,
@@ -39,7 +41,7 @@ from actors.core.store.txn import at
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, Forbidden, NotFound
 from actors.model import keys
-from actors.model.job import Job
+from actors.model.job import TERMINAL, Job
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 from actors.model.workspace import Workspace
@@ -58,7 +60,7 @@ def join_line(view: View, job_id: str, job: Job, spec: JobSpec) -> Change:
             remedy="Wait for them or cancel some, or use --project for runs that need no order.",
         )
     due_ms = job.due_ms or job.submitted_ms
-    place = next((i for i, other in enumerate(line) if _is_later(view, other, due_ms)), len(line))
+    place = next((i for i, other in enumerate(line) if _gives_way(view, other, due_ms)), len(line))
     ahead, behind = line[:place], line[place:]
     if job.resumes:
         _check_newest(view, workspace, job.resumes, ahead)
@@ -86,16 +88,24 @@ def _without_finished(view: View, line: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(
         job_id
         for job_id, following in pairwise((*line, ""))
-        if is_unfinished(view, job_id) or is_unfinished(view, following)
+        if is_unfinished(view, job_id) or _has_yet_to_hear(view, following)
     )
 
 
-def _is_later(view: View, job_id: str, due_ms: int) -> bool:
-    """Return whether a run still waits for its first start, at a later time than this."""
+def _has_yet_to_hear(view: View, job_id: str) -> bool:
     entry = view.get(keys.job(job_id))
-    if entry is None or entry.record.n:
+    return entry is not None and not (
+        entry.record.state in TERMINAL or interrupted_ahead(entry.record)
+    )
+
+
+def _gives_way(view: View, job_id: str, due_ms: int) -> bool:
+    """Return whether a run lets a new run go first, which is due at this time."""
+    entry = view.get(keys.job(job_id))
+    if entry is None or entry.record.n or entry.record.state in TERMINAL:
         return False
-    return entry.record.state == "scheduled" and entry.record.due_ms > due_ms
+    is_later = entry.record.state == "scheduled" and entry.record.due_ms > due_ms
+    return is_later or bool(interrupted_ahead(entry.record))
 
 
 def _check_newest(view: View, workspace: Workspace, old_id: str, ahead: tuple[str, ...]) -> None:
@@ -221,7 +231,7 @@ def _last_failure(view: View, ahead: tuple[str, ...]) -> str:
 
 def failure_notice(job: Job) -> Notice | None:
     """Return the notice that a run has started after a run that didn't succeed."""
-    if not job.after_failure:
+    if not job.after_failure or interrupted_ahead(job):
         return None
     return Notice(
         "earlier_run_failed",

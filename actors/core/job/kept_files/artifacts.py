@@ -2,7 +2,7 @@
 
 Rules:
 1. Artifacts are collected after every attempt that ran, whether it succeeded, failed or was
-   cancelled. An attempt that was stopped to make room starts again at once, so it has none yet.
+   cancelled. An interrupted attempt whose job starts again has none yet.
 2. The attempt gives up its GPUs before collecting starts, because collecting may take long.
 3. If collecting fails, the attempt fails and is not retried. Its files stay on the node for a day.
    So do the files of an attempt that the other nodes have given up.
@@ -100,7 +100,7 @@ def with_artifacts(ending: Ending, collected: Collected) -> Ending:
         detail = "; ".join(filter(None, (collected.problem, ending.detail)))
         if collected.is_lost and ending.outcome == "lost":  # both tell of the same restart
             detail = collected.problem
-        if ending.outcome not in ("succeeded", "failed"):
+        if ending.cause or ending.outcome not in ("succeeded", "failed"):
             return replace(ending, detail=detail)
         failure = Ending("failed", "artifacts")
         if collected.is_lost:

@@ -37,6 +37,12 @@ class LocalStops(msgspec.Struct, frozen=True):
         local_ms = self.paused_until_ms if self.paused_until_ms > now_ms else 0
         return max(local_ms, paused_until_ms(view, node, now_ms))
 
+    def pause_evicts(self, view: View, node: str, now_ms: int) -> bool:
+        """Return whether a pause stops the running jobs, as a local pause always does."""
+        entry = view.get(keys.node(node))
+        lets_finish = entry is not None and entry.record.pause_lets_finish
+        return self.paused_until_ms > now_ms or not lets_finish
+
 
 def own_attempts(view: View, node: str, job_id: str) -> list[str]:
     """Return the attempts of a job that a node can stop. A pool may have a new holder by now."""
@@ -64,6 +70,6 @@ def record_pause(view: View, node: str, until_ms: int, now_ms: int) -> Txn | Non
     entry = view.get(keys.node(node))
     if entry is None or until_ms <= now_ms:
         return None
-    if entry.record.gpus_paused_until_ms >= until_ms:
-        return Txn((at(keys.node(node), entry.revision),), (), now_ms=now_ms)
-    return pause_gpus(view, node, until_ms=until_ms, now_ms=now_ms)
+    until_ms = max(until_ms, entry.record.gpus_paused_until_ms)
+    unchanged = Txn((at(keys.node(node), entry.revision),), (), now_ms=now_ms)
+    return pause_gpus(view, node, until_ms=until_ms, now_ms=now_ms) or unchanged

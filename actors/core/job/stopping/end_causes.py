@@ -31,6 +31,20 @@ SENTENCES: Final[dict[EndCause, str]] = {
     ),
     "next_run": "the next one starts",
 }
+# These words follow "interrupted".
+INTERRUPTIONS: Final[dict[EndCause, str]] = {
+    "preemption": "for another job",
+    "gpu_pause": "by a GPU pause",
+    "gpu_reclaimed": "for another program on its GPU",
+    "gpu_lost": "by the loss of its GPU",
+    "shutdown": "by a shutdown of its machine",
+    "drain": "by a drain of its node",
+    "unmoved": "because its saved state can't move",
+    "vanished": "by a restart on its node",
+    "node_lost": "by the loss of its node",
+    "isolation": "because its node was cut off",
+    "restore": "by a restore of the cluster",
+}
 
 
 def sentence(cause: EndCause, subject: str = "") -> str:

@@ -18,8 +18,8 @@ TOTAL_TIMEOUT: Final = "total_timeout"
 SERVER_IDLE: Final = "idle: "
 SERVER_NOT_READY: Final = "start_timeout: "
 
-# These end only the attempt, except that a server's job never gets another.
-DRAINED: Final = "drained"
+# These end only the attempt, if the job may start again. A server's job never gets another.
+DRAINED: Final = "drained"  # the user has asked for another attempt
 EVICTED: Final = "evicted: "
 ISOLATED: Final = "isolated"
 NO_CHECKPOINT: Final = "no_checkpoint"

@@ -31,11 +31,12 @@ WORKSPACE: Final = Field(
 
 
 def take_workspace(written: Values, values: Values, problems: Problems) -> None:
-    """Make a job with a workspace resumable, and refuse the settings that it can't have."""
+    """Give a job with a workspace its lasting folders, and refuse the settings it can't have."""
     if values.get("workspace") is None:
         return
     if why := workspace_refusal(written):
         problems.add(("workspace",), f"{why}; {workspace_remedy(written)}")
     if isinstance(values["workspace"], str):  # a node refuses an unsent path
         values["files"] = (*(values.get("files") or ()), FileSource(source=values.pop("workspace")))
-    values["checkpoint"] = replace(values.get("checkpoint") or Checkpoint(), folder=True)
+    chosen = values.get("checkpoint")
+    values["checkpoint"] = replace(chosen or Checkpoint(), folder=True, is_chosen=bool(chosen))

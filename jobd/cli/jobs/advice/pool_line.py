@@ -78,7 +78,7 @@ def _on_kubernetes(typed: TypedLine, spec: _Spec) -> str:
         typed = typed.without("--send", (".", "./"))
     else:
         flags += _sending(spec)
-    line = _without(typed, *_OF_PROJECTS, *_OF_BUILDS).with_flags(*flags, *_resuming(typed, spec))
+    line = _without(typed, *_OF_PROJECTS, *_OF_BUILDS).with_flags(*flags)
     if spec.get("build"):
         return f"Replace {_IMAGE} with a name in your registry in `{_push(spec)} && {line}`."
     if spec.get("image"):
@@ -91,7 +91,7 @@ def _on_ray(typed: TypedLine, spec: _Spec) -> str:
     folder = _folder(spec) or next(filter(_is_here, sent), "")
     if spec["type"] == "container":
         typed = _without(typed, *_OF_BUILDS, *_OF_CONTAINERS, *_OF_PORTS)
-    flags = [*(["--project", folder] if folder else _sending(spec)), *_resuming(typed, spec)]
+    flags = ["--project", folder] if folder else _sending(spec)
     line = _without(typed, "--workspace", "--project").with_flags(*flags)
     if not typed.command:
         return f"Replace COMMAND with your program in `{line.removesuffix(' --')} -- COMMAND`."
@@ -112,10 +112,6 @@ def _sending(spec: _Spec) -> list[str]:
 
 def _is_here(path: object) -> bool:
     return isinstance(path, str) and Path(path).absolute() == Path.cwd()
-
-
-def _resuming(typed: TypedLine, spec: _Spec) -> list[str]:
-    return ["--resumable"] if spec.get("workspace") and "--resumable" not in typed.arguments else []
 
 
 def _without(typed: TypedLine, *flags: str) -> TypedLine:

@@ -12,7 +12,7 @@ def sweep_refusal(
     typed: TypedLine, job: dict[str, Any], folder: str, *, is_in_file: bool
 ) -> Failure:
     """Return the error. Only the user can tell the workspace's data from its checkpoints."""
-    flags = ["--resumable"]
+    flags = []
     if not job.get("build"):
         flags += ["--send" if job.get("type") == "container" else "--project", folder]
     if is_in_file:

@@ -150,7 +150,7 @@ def _loss(given: Recorder) -> None:
 
 def _drain(given: Recorder) -> None:
     given.note("a node drains: what runs may finish for a second, then starts again elsewhere")
-    job_id = given.accept()
+    job_id = given.accept(idempotent=True)
     attempt = given.claim(job_id)
     held = job.HeldAttempt("running")
     txn = node_state.drain(given.state, "n0", "finish", by_ms=NOW + 1000, now_ms=given.now)

@@ -22,7 +22,7 @@ export function PauseOrResume({ node, node_name, paused }: GpuView) {
     <Action
       label={label}
       title={title}
-      note="Jobs that use these GPUs get time to save a checkpoint, and are then stopped. They start again when a GPU is available, and no failure is counted."
+      note="Jobs that use these GPUs get time to save a checkpoint, and are then stopped. Those that allow a restart start again when a GPU is available. The others end as interrupted."
       scopes={["write"]}
       fields={{
         duration: { label: "Duration", placeholder: "Until you resume, or a duration such as 3h" },

@@ -31,7 +31,7 @@ export function NodeActions({ node, main }: { node: NodeView; main?: boolean }) 
             },
           },
           deadline: {
-            label: "Requeue attempts that are still running after",
+            label: "Interrupt attempts that are still running after",
             placeholder: "A duration such as 10m",
           },
         }}
