@@ -8,6 +8,7 @@
     ├── Conflict                  the request conflicts with the current state
     │   ├── IdempotencyMismatch     the key was reused with a different body
     │   ├── InFlight                the first request with this key is still in progress
+    │   ├── NodeNeeded              saved work names its machine; say which of `nodes` that is
     │   └── PreconditionFailed      the object is not at the expected revision
     ├── Unauthenticated           the credential is missing or unknown
     ├── Forbidden                 the credential lacks the scope; a foreign Host or Origin
@@ -60,6 +61,7 @@ __all__ = [
     "JobdError",
     "MailboxFull",
     "NoQuorum",
+    "NodeNeeded",
     "NodeUnreachable",
     "NotFound",
     "OutcomeUnknown",
@@ -164,6 +166,21 @@ class InFlight(Conflict):
 
     code = "in_flight"
     retryable = True
+
+
+class NodeNeeded(Conflict):
+    """Saved work names a path or an address of its machine, which could be any of `nodes`."""
+
+    code = "node_needed"
+
+    def __init__(self, message: str, *, nodes: Sequence[str] = (), remedy: str = "") -> None:
+        super().__init__(message, remedy=remedy)
+        self.nodes = list(nodes)
+
+    @property
+    def lines(self) -> list[str]:
+        """The remedy's lines, one for each answer."""
+        return self.remedy.splitlines()
 
 
 class PreconditionFailed(Conflict):

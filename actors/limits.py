@@ -558,9 +558,10 @@ TERMINAL_KEEP_BROADCASTS: Final = 500
 HEALTH_UNPLACED_S: Final = 30
 # Work that waits for a node that is away is unhealthy after this time.
 HEALTH_AWAY_S: Final = 24 * 3600
-# Work that waits for its usual node is unhealthy after this time. If it was saved while that node
-# was alone, it also waits this long for the node to return.
+# Saved work that waits for its node is unhealthy after this time, unless that node is asleep.
 USUAL_NODE_WAIT_S: Final = 600
+# After an upgrade, `status` lists the work that no longer fails over for this long.
+NO_FAILOVER_S: Final = 7 * 24 * 3600
 # Queued jobs that a scheduler places again in one step, as after a join. The others follow.
 PLACED_AGAIN: Final = 128
 # A voter is unhealthy once it has been away for this time, and for its `wait_when_away`.

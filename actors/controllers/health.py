@@ -22,9 +22,9 @@ from actors.core.health.assess import assess
 from actors.core.health.gates import assess_gate, gates_of
 from actors.core.health.losses import LOSSES, assess_losses
 from actors.core.health.nodes import NodeProblem, assess_node, node_problems
+from actors.core.health.places import refresh_place
 from actors.core.health.references import REFERRED_KINDS
 from actors.core.health.subjects import DEFINED_KINDS
-from actors.core.health.usual_nodes import put_usual, refreshed
 from actors.core.health.work_index import SubjectWork, WorkIndex
 from actors.core.ownership.homes import ranks
 from actors.core.placement import DISK_FULL, NodeRoom
@@ -50,8 +50,9 @@ _GATHER_LOSSES_MS: Final = 60_000  # one cleaning deletes several results
 _SPREAD_MS: Final = 10  # is added for each such subject, which bounds the rate of checks
 _DEFINED: Final = tuple(f"{kind}/" for kind in DEFINED_KINDS)
 _REFERRED: Final = tuple(f"{kind}/" for kind in REFERRED_KINDS)
-_OF_NODES: Final = (keys.NODES, keys.SESSIONS, keys.health(keys.NODES))
-_FOLLOWED_KINDS: Final = ("health", "session", "cluster", "node", "usual")
+_PLACES: Final = (keys.PLACES, keys.USUAL_NODES)
+_ABOUT_SUBJECTS: Final = (keys.HEALTH, *_PLACES)
+_FOLLOWED_KINDS: Final = ("health", "session", "cluster", "node", "level", "place", "usual")
 _OTHER_KINDS: Final = ("template", "job", "run", "step", "deploy", "deleted", "group")
 _READ_KINDS: Final = (*_FOLLOWED_KINDS, *DEFINED_KINDS, *REFERRED_KINDS, *_OTHER_KINDS)
 
@@ -106,19 +107,18 @@ class HealthWatch(StoreActor):
             self._due.set(LOSSES, 0)
 
     def _stored_keys(self) -> Iterator[str]:
-        for prefix in (keys.HEALTH, keys.USUAL_NODES, keys.RUNS):
+        for prefix in (*_ABOUT_SUBJECTS, keys.RUNS):
             after = ""
             while row := next(self.view.scan(str(prefix), after), None):
                 yield (after := row[0])
                 if isinstance(run := row[1].record, Run):
                     yield from gates_of(self.view, keys.last(after), run)
         yield from [key for key, _ in self.view.scan(keys.DEPLOYS)]
-        yield from [key for key, _ in self.view.scan(keys.APPS)]
         yield from self._state.jobs.unfinished()
         yield from [key for _, key in self._state.jobs.finished()]
 
     def _definitions(self) -> Iterator[str]:
-        kinds = keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES
+        kinds = keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES, keys.APPS
         return (key for kind in kinds for key, _ in walk(self.view, cast("Key[object]", kind)))
 
     def changed(self, change: Change) -> None:
@@ -150,10 +150,12 @@ class HealthWatch(StoreActor):
         if keys.is_under(key, keys.GROUPS) and (group := self.view.get(key)):
             if trigger := trigger_of(self.view, group.record.topic, keys.last(key)):
                 self._due.set(keys.trigger(trigger), 0)
-        elif key.startswith(keys.USUAL_NODES):
+        elif key.startswith(_PLACES):
             self._unread.append(key)
-        elif key.startswith(_OF_NODES):  # a node may have joined or returned
-            self._unrefreshed = (usual for usual, _ in walk(self.view, keys.USUAL_NODES))
+        elif key.startswith(keys.NODES):  # a node may have another name
+            self._unrefreshed = (place for place, _ in walk(self.view, keys.PLACES))
+        elif key == keys.LEVEL:  # the work of an earlier release may get its place now
+            self._unchecked = self._definitions()
         if key.startswith((keys.RUNS, keys.STEPS)) and self._has_own_news(key):
             self._due.set(key, 0)
         if key.startswith(_REFERRED) and change.deleted:
@@ -215,7 +217,7 @@ class HealthWatch(StoreActor):
                     self._due.set(subject, 0)
             elif key.startswith((keys.DEPLOYS, keys.APPS)):
                 self._due.set(keys.app(keys.last(key)), 0)
-            elif key.startswith((keys.HEALTH, keys.USUAL_NODES)):
+            elif key.startswith(_ABOUT_SUBJECTS):
                 self._due.set(key.partition("/")[2], 0)
             else:
                 subjects = self._index.last_subject(key), self._index.read_definition(key)
@@ -233,22 +235,21 @@ class HealthWatch(StoreActor):
     def _record(self, subjects: list[str], now_ms: int) -> Iterator[Effect]:
         rooms = self._rooms() if subjects else ()
         found: dict[str, HealthRecord | None] = {}
-        usual_nodes = []
+        places = []
         for subject in subjects:
             try:
                 work = self._index.work_of(subject)
-                health = found[subject] = self._assess(subject, work, rooms, now_ms)
-                usual = refreshed(self.view, subject, now_ms, work, health)
-                if change := put_usual(self.view, subject, usual):
-                    usual_nodes.append(change)
+                found[subject] = self._assess(subject, work, rooms, now_ms)
+                if change := refresh_place(self.view, subject, work, now_ms):
+                    places.append(change)
             except Exception as error:
                 self.report_failure(subject, error)
                 self._due.set(subject, now_ms + RETRY_FAILED_MS)
         self._submitted = {subject: self._index.reach(subject) for subject in found}
         self._awaited = {key for key, each in found.items() if each and may_have_news(key, each)}
         txn = announce(self.view, found, now_ms)
-        if usual_nodes:
-            txn = merged(now_ms, txn, *usual_nodes)
+        if places:
+            txn = merged(now_ms, txn, *places)
         if txn is None:
             self._settle()
         yield from self.submit(keys.HEALTH, txn)

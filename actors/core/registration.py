@@ -23,7 +23,7 @@ from actors.core.define.define import define
 from actors.core.define.request import DefineRequest, Script
 from actors.core.job.files.file_sets import drop_files
 from actors.core.job.origin.modules import with_module
-from actors.core.places.saving import saver_in
+from actors.core.places.saver import saver_in
 from actors.core.records.content import Change, hold, release
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.registration import RegistrationSpec

@@ -56,6 +56,7 @@ import msgspec
 from actors import addresses
 from actors.core.cluster.availability import cordoned
 from actors.core.cluster.hold import is_on_hold
+from actors.core.cluster.node_state import drain_ends
 from actors.core.cluster.peers import Peers
 from actors.core.disk.disk_users import Disks
 from actors.core.job.outages.local_stops import LocalStops
@@ -219,6 +220,8 @@ class Scheduler(StoreActor):
         if not self._should_claim():
             if with_queue:
                 yield from self._room_maker.spare_servers()
+            if self._slots.reported_waits and self._lets_jobs_finish():
+                yield from self._placer.start_awaited_calls()
             return
         if planned := self._room_maker.consult(with_queue=with_queue):
             yield from self._room_maker.carry_out(planned)
@@ -244,6 +247,12 @@ class Scheduler(StoreActor):
         if not (len(self._waiting.backlog) or self._waiting.has_booked_room):
             return False
         return not (cordoned(self.view, self._node) or is_on_hold(self.view))
+
+    def _lets_jobs_finish(self) -> bool:
+        """Return whether only a cordon or a patient drain keeps this node from claiming."""
+        if self._readiness.obstacle or is_on_hold(self.view) or not cordoned(self.view, self._node):
+            return False
+        return not drain_ends(self.view, self._node, self.clock.now_ms())
 
     @handles(_Turn)
     def turn(self, message: _Turn, context: Context) -> Effects:

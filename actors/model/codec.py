@@ -46,6 +46,7 @@ from actors.model.registration import Registration
 from actors.model.restore import Restore
 from actors.model.retention import RetentionPolicy
 from actors.model.run import Run, RunSlot, Step
+from actors.model.saved_place import SavedPlace
 from actors.model.schedule import Schedule
 from actors.model.secret import SealKey, Secret
 from actors.model.session import Session
@@ -100,6 +101,7 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "payload": bytes,
     "permit": Permit,
     "pipeline": Pipeline,
+    "place": SavedPlace,
     "pool": PoolLease,
     "provider": Provider,
     "receipt": Receipt,

@@ -8,7 +8,7 @@ import msgspec
 
 from actors.model.app import Version
 from actors.model.notice import StoredNotice
-from actors.model.usual_node import Saver
+from actors.model.saved_place import Saver
 
 DeployState = Literal["checking", "storing", "done", "failed", "cancelled"]
 
@@ -48,4 +48,4 @@ class Deploy(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     missing_imports: tuple[tuple[str, str], ...] = ()
     found_imports: tuple[str, ...] = ()
     ignored_warnings: tuple[StoredNotice, ...] = ()
-    saver: Saver | None = None  # of its classes and schedules
+    saver: Saver | None = None  # of its functions, classes and schedules

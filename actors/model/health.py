@@ -12,7 +12,6 @@ SKIPPED: Final = "skipped"  # the finding and the news of scheduled times withou
 UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a group has passed
 STARTED_OVER: Final = "started over"  # the finding and the news of a job that hasn't resumed
 HOLDS_RUNS: Final = "was interrupted"  # the finding and the news of a run with held runs behind it
-MOVED: Final = "moved"  # the finding and the news of work that has left its usual node
 
 NEWEST_ARTIFACTS_SCHEMA: Final = 13
 
@@ -101,8 +100,8 @@ class HealthRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     separate_count: int = 0  # including those that are no longer listed
     untold: dict[str, int] = {}  # how many of the newest a destination hasn't heard of
     failed_events: dict[str, int] = {}  # how many it has counted, by `<definition>@<since_ms>`
-    move: HealthFinding | None = None  # the latest move away from its usual node
-    told_of_move: tuple[str, ...] = ()  # the destinations that have heard of it
+    move: HealthFinding | None = None  # only earlier releases used these two fields
+    told_of_move: tuple[str, ...] = ()
     skipped: SkippedDays | None = None
     records: HealthFinding | None = None  # that a stream trigger has left unprocessed
     told_of_records: dict[str, int] = {}  # the time of those that each destination last heard of

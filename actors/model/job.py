@@ -161,7 +161,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     caller: str = ""  # the token that made a call by name, or the narrow token that started it
     unused_gpu: UnusedGpu | None = None
     date: str = ""  # if it has taken over the date of another job or run
-    move_warning: str = ""  # about its latest attempt away from its usual node
+    move_warning: str = ""  # only earlier releases moved work
     workspace: str = ""  # the id of the workspace in which it runs
     after_failure: str = ""  # the run for which it has waited there, if that didn't succeed
     submitter: str = ""  # the key of the attempt that has submitted it, unless it is detached

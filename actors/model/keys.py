@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from actors.model.restore import Restore
     from actors.model.retention import RetentionPolicy
     from actors.model.run import Run, RunSlot, Step
+    from actors.model.saved_place import SavedPlace
     from actors.model.schedule import Schedule
     from actors.model.secret import SealKey, Secret
     from actors.model.session import Session
@@ -102,6 +103,7 @@ JOIN_TOKENS: Final[Key[JoinToken]] = "jointoken/"
 KEEPS: Final[Key[Keep]] = "keep/"
 NODES: Final[Key[NodeRecord]] = "node/"
 PIPELINES: Final[Key[Pipeline]] = "pipeline/"
+PLACES: Final[Key[SavedPlace]] = "place/"
 POOLS: Final[Key[PoolLease]] = "pool/"
 PROVIDERS: Final[Key[Provider]] = "provider/"
 REGISTRATIONS: Final[Key[Registration]] = "registration/"
@@ -535,8 +537,13 @@ def health(subject: str) -> Key[HealthRecord]:
     return f"health/{subject}"
 
 
+def place(subject: str) -> Key[SavedPlace]:
+    """Where a definition or an app runs, such as `schedule/backup`."""
+    return f"place/{subject}"
+
+
 def usual_node(subject: str) -> Key[UsualNode]:
-    """The usual node of a definition, such as `schedule/backup`."""
+    """The same, as earlier releases have stored it."""
     return f"usual/{subject}"
 
 

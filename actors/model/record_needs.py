@@ -6,10 +6,12 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
+from actors.model.deploy import Deploy
 from actors.model.health import NEWEST_ARTIFACTS_SCHEMA, HealthRecord
 from actors.model.job_files import CHANGES_SCHEMA
 from actors.model.level import FLOOR
 from actors.model.pipeline import Definition, PipelineSpec
+from actors.model.saved_place import PLACE_SCHEMA, SavedPlace
 from actors.model.spec import JobSpec
 from actors.model.workspace import CONTAINER_SCHEMA
 
@@ -32,9 +34,16 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
     return CHANGES_SCHEMA if names_changes else FLOOR
 
 
+def _schema_of_deploy(deploy: Deploy) -> int:
+    saver = deploy.saver
+    return PLACE_SCHEMA if saver and (saver.is_answer or saver.signs) else FLOOR
+
+
 # The records of all other types need `FLOOR`.
 NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Definition: lambda head: max(head.schema, FLOOR),
+    Deploy: _schema_of_deploy,
+    SavedPlace: lambda _: PLACE_SCHEMA,
     HealthRecord: lambda health: NEWEST_ARTIFACTS_SCHEMA if health.artifacts_ms else FLOOR,
     JobSpec: lambda spec: DEFAULTS_SCHEMA if missing_codes(spec) else schema_of_spec(spec),
 }

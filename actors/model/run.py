@@ -64,7 +64,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     stop_cause: EndCause = ""
     timeout_ms: int = 0  # of the step that began it; its pipeline may have a shorter one
     after: Place | None = None  # its steps take the events that follow this position
-    node: str = ""  # of the steps that stay together
+    node: str = ""  # of the steps that stay together, if an earlier release has begun the run
     warnings: tuple[StoredNotice, ...] = ()  # about its inputs and outputs
     notices: tuple[NoticeGroup, ...] | None = None  # all that it and its work had when it finished
 

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from actors.model.notice import Notice
-
-if TYPE_CHECKING:
-    from actors.model.unpinned import Unpinned
 
 
 class SpecWarning(NamedTuple):
@@ -19,7 +16,6 @@ class SpecWarning(NamedTuple):
     line: int = 0
     column: int = 0
     is_ignored: bool = False
-    unpinned: Unpinned | None = None  # the facts with which a client rewords the remedy
 
     @property
     def message(self) -> str:
@@ -29,8 +25,11 @@ class SpecWarning(NamedTuple):
     def as_fields(self) -> dict[str, Any]:
         """Return the fields with which the API lists this warning."""
         fields = {"path": self.path, "line": self.line, "column": self.column}
-        fields |= {"message": self.message, **self.notice._asdict(), "ignored": self.is_ignored}
-        return fields if self.unpinned is None else fields | {"unpinned": self.unpinned}
+        return fields | {
+            "message": self.message,
+            **self.notice._asdict(),
+            "ignored": self.is_ignored,
+        }
 
 
 def marked(warnings: Iterable[SpecWarning], ignore: Container[str]) -> list[SpecWarning]:

@@ -6,10 +6,9 @@ import msgspec
 
 
 class Unpinned(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A definition or an app of some `kind` that has no placement.
+    """A definition or an app of some `kind` that has no placement, and waits for its node.
 
-    You can pin it to `node`. If `is_example`, JobD doesn't know which node has its files. If it
-    `is_spread`, it already runs on any node.
+    `problem` says where it runs. `node` is empty, and both flags are false.
     """
 
     problem: str
@@ -22,7 +21,7 @@ class Unpinned(msgspec.Struct, frozen=True, omit_defaults=True):
 class RunsOn(msgspec.Struct, frozen=True, kw_only=True):
     """Where a definition will run, in a cluster of several nodes.
 
-    `message` is the `text`, followed by the setting that pins the work if it has no placement.
+    `message` is the `text`, followed by the setting that allows any node if another one fits.
     With `unpinned`, a client can give that setting in its own syntax.
     """
 

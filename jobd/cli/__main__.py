@@ -14,7 +14,7 @@ from jobd.system.loading import permanent_imports
 with permanent_imports():
     import click
 
-    from actors.errors import InvalidSpec, JobdError
+    from actors.errors import InvalidSpec, JobdError, NodeNeeded
     from jobd.cli.base.context_name import CONTEXT
     from jobd.cli.base.failure import CANCELLED, USAGE, UnknownName, of_error, remedy_of
     from jobd.cli.base.stdio import exit_code_of, streams
@@ -143,7 +143,7 @@ def _say(failure: JobdError) -> None:
     first, *more = failure.message.split("\n")  # more lines may be anybody's text, so mark them
     if failure.message:
         note(f"jobctl: {first}", *(f"  | {line}" for line in more))
-    if isinstance(failure, Unanswered):
+    if isinstance(failure, Unanswered | NodeNeeded):
         note(*(f"  {line}" for line in failure.lines))
     elif remedy := remedy_of(failure):
         note(f"  {remedy}")

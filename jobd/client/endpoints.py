@@ -231,7 +231,7 @@ class Ops:
     delete_value = Endpoint("DELETE /kv/{namespace}/{key:.+}", "once")
     list_apps = Endpoint("GET /apps", "read")
     get_app = Endpoint("GET /apps/{name}", "read")
-    put_app = Endpoint("PUT /apps/{name}", "safe")
+    put_app = Endpoint("PUT /apps/{name}", "safe", saves=True)
     deploy_app = Endpoint("PUT /apps/{name}/deploy", "safe", saves=True)
     get_deploy = Endpoint("GET /apps/{name}/deploy", "read")
     roll_back_app = Endpoint("POST /apps/{name}/rollback", "safe", saves=True)

@@ -61,7 +61,7 @@ def _log_warnings(result: Any, spec: Spec) -> None:
     is_plain_mapping = isinstance(spec, Mapping) and APP not in (spec.get("labels") or ())
     is_job = bool(getattr(result, "id", ""))
     syntax: Syntax | None = "mapping" if is_plain_mapping else None
-    log_spec_warnings(warnings, is_job=is_job, syntax=syntax)
+    log_spec_warnings(warnings, is_job=is_job)
     mention_place(runs_on, syntax)
 
 

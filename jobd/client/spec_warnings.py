@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from actors.core.text.placement_advice import Syntax, placement_advice
+from actors.core.text.placement_advice import Syntax, with_advice
 from jobd.notices import mention, report, report_about
 
 if TYPE_CHECKING:
@@ -13,19 +13,15 @@ if TYPE_CHECKING:
     from jobd.api.base.problem import Place
 
 
-def log_spec_warnings(
-    warnings: Iterable[Place], *, is_job: bool, about: str = "", syntax: Syntax | None = None
-) -> None:
+def log_spec_warnings(warnings: Iterable[Place], *, is_job: bool, about: str = "") -> None:
     """Log the warnings that aren't ignored. Those of a job appear once, even in a loop.
 
-    `about` replaces each warning's path. `syntax` is that of the advice on placement.
+    `about` replaces each warning's path.
     """
     for warning in warnings:
         if warning.ignored:
             continue
         notice = warning.notice
-        if syntax is not None and warning.unpinned is not None:
-            notice = placement_advice(warning.unpinned, syntax)
         if (subject := about or warning.path) == "$":
             report(notice, once=is_job)
         else:
@@ -37,4 +33,4 @@ def mention_place(runs_on: RunsOn | None, syntax: Syntax | None) -> None:
     if runs_on is None:
         return
     unpinned = runs_on.unpinned
-    mention(placement_advice(unpinned, syntax).message if syntax and unpinned else runs_on.message)
+    mention(with_advice(unpinned, syntax) if syntax and unpinned else runs_on.message)

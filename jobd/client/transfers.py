@@ -15,7 +15,6 @@ from actors.model.notice import Notice
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Call
 from jobd.client.operation import body_of
-from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.answers import Answers, Use, by_path
 from jobd.files.choosing.ignore import CREDENTIALS
@@ -39,10 +38,7 @@ def with_uploaded_sets(
         sender = Sender(
             call, partial(_send, call, uploads), not uploads, answers=Answers(by_path(use))
         )
-        sent = with_all_sets(values, start, earlier_jobs(call, resumed), sender)
-        if uploads:
-            warn_of_scripts(values, start, "mapping", call)
-    return sent
+        return with_all_sets(values, start, earlier_jobs(call, resumed), sender)
 
 
 def earlier_jobs(call: Call, resumed: str) -> EarlierJobs:

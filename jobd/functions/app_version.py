@@ -16,8 +16,11 @@ from actors import limits
 from actors.core.python.variables import DEPLOYED, MARK_UNSET
 from actors.model.app import Function
 from actors.model.notice import Notice
+from jobd.api.views.deploy_views import DeployView
 from jobd.client import Client
+from jobd.client.endpoints import Ops
 from jobd.client.json_value import json_of
+from jobd.client.node_question import with_node_answered
 from jobd.files.origin import origin_of
 from jobd.functions.app_keys import APP_VARIABLE
 from jobd.functions.app_progress import follow
@@ -174,7 +177,8 @@ class Version:
         body |= {"definitions": list(map(carrying, self._definitions))}
         body |= {"now": options.now, "prune": options.prune, "trial": trial, "python": OWN_PYTHON}
         body |= {"commit": origin.commit, "has_edits": origin.has_edits}
-        return follow(client, app, client.apps.deploy(app, body), self._say)
+        deploy = Ops.deploy_app(app, body=msgspec.json.encode(body)).into(DeployView)
+        return follow(client, app, with_node_answered(client.call, deploy), self._say)
 
     def _fitting_settings(self) -> Settings:
         """Return as many of the settings as each job can carry."""

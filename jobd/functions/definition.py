@@ -129,7 +129,7 @@ class Definition:
         with naming_arguments():
             accepted = self._send(spec, key)
         is_job = not accepted.defined
-        log_spec_warnings(accepted.warnings, is_job=is_job, about=self.name, syntax="decorator")
+        log_spec_warnings(accepted.warnings, is_job=is_job, about=self.name)
         mention_place(accepted.runs_on, "decorator")
         return accepted
 

@@ -84,7 +84,7 @@ class Calls:
                 "action": self.certain(lambda: definition.prepared(definition.call_spec(named)))
             },
         )
-        log_spec_warnings(made.warnings, is_job=True, about=definition.name, syntax="decorator")
+        log_spec_warnings(made.warnings, is_job=True, about=definition.name)
         if made.job and made.state not in TERMINAL:
             self._unfinished[made.number] = made.job
         return _Child(self, definition, made)

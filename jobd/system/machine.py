@@ -13,6 +13,7 @@ from typing import Final
 from jobd.system.user_folders import state_folder
 
 MACHINE_HEADER: Final = "JobD-Machine"
+NODE_HEADER: Final = "JobD-Node"  # the answer to `NodeNeeded`
 
 
 @cache

@@ -36,7 +36,7 @@ from actors.core.store.view import View
 from actors.core.trigger.deliveries import OwnMessage, enqueue_own, room_of
 from actors.model import keys
 from actors.model.codec import encode
-from actors.model.health import MOVED, SKIPPED, UNPROCESSED, Announced, HealthFinding, HealthRecord
+from actors.model.health import SKIPPED, UNPROCESSED, Announced, HealthFinding, HealthRecord
 from actors.model.hook import ALERT_NEWS, Delivery, HookRecord
 from actors.model.keys import Key
 
@@ -62,7 +62,6 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     known = {subject: health for subject, health in found.items() if health is not None}
     announced: dict[str, dict[str, Announced]] = {subject: {} for subject in known}
     untold: dict[str, dict[str, int]] = {subject: {} for subject in known}
-    told_of_move: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
     told_of_days: dict[str, tuple[str, ...]] = dict.fromkeys(known, ())
     told_of_records: dict[str, dict[str, int]] = {subject: {} for subject in known}
     messages: dict[str, list[OwnMessage]] = {}
@@ -79,8 +78,6 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 announced[subject][destination] = last
             remarks = _remarks(view, hook, destination, subject, health, news) if has_room else {}
             notices += remarks.values()
-            if MOVED in remarks or destination in health.told_of_move:
-                told_of_move[subject] += (destination,)
             if SKIPPED in remarks or (health.skipped and destination in health.skipped.told):
                 told_of_days[subject] += (destination,)
             if health.records is not None and UNPROCESSED in remarks:
@@ -106,7 +103,6 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
             health,
             announced=announced[key],
             untold=untold[key],
-            told_of_move=told_of_move[key],
             told_of_records=told_of_records[key],
             skipped=health.skipped and replace(health.skipped, told=told_of_days[key]),
         )
@@ -146,11 +142,8 @@ def _remarks(
     health: HealthRecord,
     news: Announced | None,
 ) -> dict[str, Notice]:
-    """Return the notices of a move, skipped days and records that a destination lacks, by news."""
+    """Return the notices of skipped days and records that a destination lacks, by news."""
     findings = {}
-    is_new_move = health.move is not None and health.move.at_ms >= hook.updated_ms
-    if is_new_move and destination not in health.told_of_move:
-        findings[MOVED] = health.move
     if health.skipped is None or destination not in health.skipped.told:
         recovers = news is not None and news.news == "recovered"
         findings[SKIPPED] = skipped_news(view, hook, subject, health, recovers=recovers)

@@ -19,7 +19,6 @@ from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
 from actors.model.health import (
     HOLDS_RUNS,
-    MOVED,
     SKIPPED,
     STARTED_OVER,
     UNPROCESSED,
@@ -29,7 +28,7 @@ from actors.model.health import (
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
-_BESIDE_STATE: Final = (FAILED, HOLDS_RUNS, MOVED, SKIPPED, STARTED_OVER, UNPROCESSED)
+_BESIDE_STATE: Final = (FAILED, HOLDS_RUNS, SKIPPED, STARTED_OVER, UNPROCESSED)
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
@@ -37,7 +36,6 @@ _VERBS: Final = {
     "disabled": "is disabled",
     "incomplete": "is incomplete",
     "missed": "missed a run",
-    MOVED: "ran on another node",
     "overdue": "is overdue",
     "skipped": "skipped a run",
     "stuck": "is stuck",

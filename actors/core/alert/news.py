@@ -115,5 +115,5 @@ def may_have_news(subject: str, health: HealthRecord) -> bool:
         return health.last is not None
     is_open = any(each.news == "broken" for each in health.announced.values())
     has_days = bool(health.failed_days or (health.skipped and health.skipped.times))
-    has_findings = bool(health.problem or health.separate or health.move or health.records)
+    has_findings = bool(health.problem or health.separate or health.records)
     return is_open or has_findings or has_days or subject.startswith(_WATCHED)

@@ -1,41 +1,57 @@
-"""List the work that waits for an absent node. A PC is off every night, so this is no alert."""
+"""List the saved work that waits for its node, or is going to."""
 
 from __future__ import annotations
 
+from typing import Final
+
+from actors import limits
 from actors.core.attention.item import Item
-from actors.core.attention.unpinned import syntax_of
-from actors.core.cluster.node_names import name_of
 from actors.core.health.assess import schedule_of
-from actors.core.job.usual_node.choice import awaited_worker_of, choice_for, usual_wait
-from actors.core.job.work import Work, waits_since_ms
+from actors.core.health.node_waits import NodeWait
+from actors.core.job.usual_node.ties import app_key_of
+from actors.core.places.parts import template_of
+from actors.core.places.syntax import syntax_of
+from actors.core.places.where import places_of
 from actors.core.store.view import View
-from actors.core.text.amounts import count, span
-from actors.core.text.placement_advice import spread_advice
+from actors.core.text.amounts import count, first_few
+from actors.core.text.placement_advice import NO_FAILOVER, spread_advice
 from actors.model import keys
+from actors.model.saved_place import SavedPlace
+
+_NAMED: Final = 20
 
 
-def wait_item(view: View, work: Work, now_ms: int) -> Item | None:
-    """Return an item for the definition or app of a job that waits for its node to return."""
-    is_waiting = not work.job.is_held and usual_wait(view, work, now_ms)
-    choice = choice_for(view, work, now_ms) if is_waiting else None
-    if choice is None or choice.bound is None or choice.bound.until_ms is None:
-        return None
-    if not choice.subject.startswith(keys.APPS) and not awaited_worker_of(view, work, now_ms):
-        return None  # only callers feel a wait of minutes
-    since_ms = waits_since_ms(work.job, work.job)
-    left = span(max(1, (choice.bound.until_ms - now_ms) // 60_000) * 60)
-    advice = "To end this wait and allow any node, add `placement: {spread: true}`"
-    if choice.subject.startswith(keys.APPS):
-        advice = spread_advice([("app", syntax_of(view, choice.subject))])
-    elif choice.subject.startswith(keys.PIPELINES):
-        advice += " to all its steps"
-    detail = (
-        f"{_skipped(view, choice.subject, since_ms)}its usual node "
-        f"{name_of(view, choice.bound.node)} is unavailable, and it runs elsewhere in {left}. "
-        f"{advice}"
-    )
-    name = keys.last(choice.subject)
-    return Item(choice.subject, name, "is waiting", detail, since_ms, "warning", work.key)
+def wait_item(view: View, wait: NodeWait) -> Item:
+    """Return the item for a wait that is too short for an alert."""
+    subject, since_ms = wait.tie.subject, wait.work.record.since_ms
+    detail = f"{_skipped(view, subject, since_ms)}{wait.cause(view)}. {wait.remedy(view)}"
+    name = keys.last(subject)
+    return Item(subject, name, "is waiting", detail, since_ms, "warning", wait.work.key)
+
+
+def homes_with_alternative(view: View, subject: str) -> set[str]:
+    """Return the nodes that work waits for, although others could run it."""
+    template = template_of(view, subject)
+    if template is not None and view.get(app_key_of(template)):
+        return set()  # an app stands for its classes and schedules
+    return {place.home for place in places_of(view, subject) if place.could_move}
+
+
+def is_newly_upgraded(place: SavedPlace, now_ms: int) -> bool:
+    """Return whether `status` still has to mention that work no longer fails over."""
+    return bool(place.upgraded_ms) and now_ms < place.upgraded_ms + limits.NO_FAILOVER_S * 1000
+
+
+def no_failover_item(view: View, subjects: list[str]) -> Item:
+    """Return the one item for the work that an earlier release would have moved."""
+    detail = f"since the upgrade, this work waits for its node: {staying_text(view, subjects)}"
+    return Item("definition/nodes", "nodes", NO_FAILOVER, detail, level="warning")
+
+
+def staying_text(view: View, subjects: list[str]) -> str:
+    """List saved work, and say how to let it run on any node."""
+    advice = spread_advice((keys.kind(key), syntax_of(view, key)) for key in subjects)
+    return f"{first_few(sorted(map(keys.last, subjects)), _NAMED)}. {advice}"
 
 
 def _skipped(view: View, subject: str, since_ms: int) -> str:

@@ -1,7 +1,8 @@
 """Cordon and drain: any node can write the request to `node/<id>`, and that node carries it out.
 
 Rules:
-- A cordoned node claims no jobs, but its running jobs continue. A drain also cordons the node.
+- A cordoned node claims no jobs, but its running jobs continue, and so it still starts the calls
+  that they await if no other node would. A drain also cordons the node.
 - A drain in mode `finish` waits for running attempts, and interrupts them at its deadline. In mode
   `requeue`, the user asks to stop them and start them again, and no failure is counted.
 - The removal of a node drains it in mode `requeue`, but that is no request to start anything again.

@@ -44,7 +44,6 @@ from actors.core.dag.step_start import continue_step, grow, retried, start_step
 from actors.core.dag.stop import TIMEOUT, asked_to_stop, stop
 from actors.core.dag.wait import delays_timeout, is_over, with_start
 from actors.core.job.stopping.cancel import cancel
-from actors.core.job.usual_node.learning import beside_reused_steps
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.model import keys
@@ -76,7 +75,6 @@ def advance(
     draft = Draft(view, run_id, plan, standing, now_ms=now_ms, new_id=new_id)
     if draft.run.state == "pending":
         draft.run = with_start(draft.run, plan, entry.revision)
-        draft.run = beside_reused_steps(view, draft.run, standing.reuse.values())
         if not admit(draft):
             return None if draft.is_empty else draft.txn()
     _time_out(draft)

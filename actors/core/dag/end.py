@@ -14,13 +14,11 @@ from actors.core.dag.states import move_run
 from actors.core.dag.template import TemplateError
 from actors.core.dag.values import Values
 from actors.core.dag.verdict import verdict
-from actors.core.job.usual_node.learning import record_success
 from actors.core.job.work import brief
-from actors.core.records.content import Change, combined
+from actors.core.records.content import Change
 from actors.core.store.txn import Txn
 from actors.errors import Busy, TooLarge
-from actors.model import keys
-from actors.model.run import RUN_SUCCEEDED, RunState
+from actors.model.run import RunState
 
 _WORDS: dict[RunState, str] = {
     "succeeded": "completed",
@@ -46,8 +44,6 @@ def end_run(draft: Draft) -> None:
             state, reason, detail = "failed", "outputs", str(error)
         except (Busy, TooLarge) as error:
             state, reason, detail = "failed", "outputs", error.message
-    if run.node and state in RUN_SUCCEEDED:
-        held = combined(held, record_success(draft.view, keys.pipeline(run.pipeline), run.node))
     if run.slot:
         draft.delete(run.slot)
     draft.merge(Txn(held.checks, held.ops))

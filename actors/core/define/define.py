@@ -20,8 +20,8 @@ from actors.core.define.request import DefineRequest, Files
 from actors.core.define.rivals import check_name, replaced_by
 from actors.core.define.starters import Writing, put_scheduled_job, put_trigger
 from actors.core.define.stored import Counting, starters_of
-from actors.core.health.usual_nodes import record_saved
 from actors.core.pipeline_spec import ReadPipeline
+from actors.core.places.records import record_saved
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.extension import ViewAfter
 from actors.core.store.level import has_new_defaults
@@ -47,7 +47,7 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     """Decide how to store a definition.
 
     Raises Conflict if its name, webhook path or consumer group belongs to somebody else, Busy at
-    a limit, and InvalidSpec, InvalidInput, NotFound or TooLarge for an unfit spec.
+    a limit, NodeNeeded, and InvalidSpec, InvalidInput, NotFound or TooLarge for an unfit spec.
     """
     seen = Txn((as_read(view, request.key), *check_name(view, request)), ())
     replaced = replaced_by(view, request)
@@ -66,8 +66,8 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     after = ViewAfter(view, txn)
     mark = record_owner(view, after, request, replaced)
     namesakes = _namesakes(request, replaced)
-    usual = record_saved(view, after, request.key, namesakes, request.saver) if txn.ops else None
-    return Defined(merged(now_ms, txn, mark, usual), replaced, edit_warnings(view, txn))
+    place = record_saved(view, after, request.key, namesakes, request.saver) if txn.ops else None
+    return Defined(merged(now_ms, txn, mark, place), replaced, edit_warnings(view, txn))
 
 
 def _put(writing: Writing) -> Txn:

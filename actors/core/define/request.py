@@ -5,13 +5,15 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from actors.core.consumer.definition import Starts
+from actors.core.job.usual_node.part import Part
 from actors.core.pipeline_spec import ReadPipeline
+from actors.core.places.parts import step_part
 from actors.core.spec.hook import HookSpec
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.model import keys
 from actors.model.origin import Origin
+from actors.model.saved_place import NO_SAVER, Saver
 from actors.model.spec import JobSpec
-from actors.model.usual_node import Saver
 
 
 class Files(NamedTuple):
@@ -46,7 +48,7 @@ class DefineRequest(NamedTuple):
     owner: Owner = None
     may_replace: tuple[str, ...] = ()  # the keys of the definitions that the owner gives up
     starts: Starts | None = None  # where the new consumer group of a stream trigger starts
-    saver: Saver | None = None
+    saver: Saver = NO_SAVER
     # A job has these two in its spec, so only a pipeline needs them.
     text: bytes = b""
     origin: Origin | None = None
@@ -77,6 +79,14 @@ class DefineRequest(NamedTuple):
         if isinstance(self.spec, HookSpec):
             return self.spec.job
         return self.spec if isinstance(self.spec, JobSpec) else None
+
+    @property
+    def parts(self) -> list[Part]:
+        """The job or the steps, whose scripts may name their machine."""
+        if isinstance(self.spec, ReadPipeline):
+            return [step_part(step) for step in self.spec.spec.steps if step.has_work]
+        is_server = isinstance(self.spec, TriggerSpec) and self.spec.serve is not None
+        return [Part(self.job, is_server=is_server)] if self.job else []
 
     @property
     def secrets(self) -> tuple[str, ...]:

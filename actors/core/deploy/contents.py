@@ -10,6 +10,8 @@ import msgspec
 
 from actors.core.dag.carried import not_carried
 from actors.core.job.apps.deployed import read_spec, written_spec
+from actors.core.job.usual_node.part import Part
+from actors.core.places.parts import function_parts
 from actors.core.python.app_check import OF_IMPORT, constructed_class
 from actors.core.spec.job import job_warnings
 from actors.core.spec.unfilled_templates import unfilled_in_job
@@ -33,6 +35,20 @@ class Contents(NamedTuple):
         """The name and the spec of each function, once for each of its bases."""
         places = zip(_places(self.code), self.specs, strict=True)
         return [(function, spec) for (function, _, _), spec in places if function]
+
+    @property
+    def function_parts(self) -> list[Part]:
+        """Each function on each of its queues, as its placement knows it."""
+        places = zip(_places(self.code), self.specs, strict=True)
+        specs = {(function, base): spec for (function, base, _), spec in places}
+        return list(function_parts(self.code, lambda function, base: specs[function, base]))
+
+    @property
+    def parts(self) -> list[Part]:
+        """The functions, the classes and the schedules, whose scripts may name their machine."""
+        defined = (spec for spec in self.specs if spec.trigger.defines)
+        own = (Part(spec, is_server=spec.trigger.serve is not None) for spec in defined)
+        return [*self.function_parts, *own]
 
 
 def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:

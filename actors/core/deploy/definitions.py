@@ -15,13 +15,11 @@ from actors.core.server.status import find_server
 from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.model import keys
+from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec
-from actors.model.usual_node import Saver
 
 
-def store(
-    view: View, app: str, spec: JobSpec, principal: str, now_ms: int, saver: Saver | None = None
-) -> Txn:
+def store(view: View, app: str, spec: JobSpec, principal: str, now_ms: int, saver: Saver) -> Txn:
     """Return the transaction that stores a class or a schedule. Raises Conflict, Busy, NotFound."""
     name, spec = spec.name, replace(spec, labels=spec.labels | {APP: app})
     request = DefineRequest.of_job(spec, principal, App(app))._replace(saver=saver)

@@ -46,6 +46,7 @@ from actors.model import keys
 from actors.model.deploy import Check, Deploy
 from actors.model.job import TERMINAL
 from actors.model.notice import Notice
+from actors.model.saved_place import NO_SAVER
 
 _ORPHAN_MS: Final = 3_600_000  # for which a first deploy is kept after it has failed
 
@@ -182,7 +183,7 @@ def _store(view: View, name: str, deploy: Deploy, now_ms: int) -> Txn:
         deploy = replace(deploy, stored=deploy.stored + 1)
         try:
             stored = definitions.store(
-                view, name, spec, deploy.version.principal, now_ms, deploy.saver
+                view, name, spec, deploy.version.principal, now_ms, deploy.saver or NO_SAVER
             )
         except JobdError as error:
             problem = brief(f"{spec.name} can't be stored: {error.message}")

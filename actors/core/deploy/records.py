@@ -18,10 +18,10 @@ from msgspec.structs import astuple, replace
 
 from actors import limits
 from actors.core.files.references import drop, gain
-from actors.core.health.usual_nodes import record_deployed
 from actors.core.job import cancel
 from actors.core.job.apps.deployed import unchecked_deploy
 from actors.core.job.work import put
+from actors.core.places.records import record_deployed
 from actors.core.records.content import Change, release
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Op, Txn, as_read, merged
@@ -29,6 +29,7 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.app import App, Version
 from actors.model.deploy import Deploy
+from actors.model.saved_place import NO_SAVER, Saver
 
 
 def stored_app(view: View, name: str) -> App | None:
@@ -61,7 +62,13 @@ def with_current(app: App | None, version: Version) -> App:
 
 
 def write(
-    view: View, name: str, app: App | None, deploy: Deploy | None, now_ms: int, *more: Txn
+    view: View,
+    name: str,
+    app: App | None,
+    deploy: Deploy | None,
+    now_ms: int,
+    *more: Txn,
+    saver: Saver = NO_SAVER,
 ) -> Txn:
     """Return the transaction that stores both records. `more` must hold a new version's blob."""
     key, deploy_key, old_app = keys.app(name), keys.deploy(name), stored_app(view, name)
@@ -80,11 +87,10 @@ def write(
     own = Txn((as_read(view, key), as_read(view, deploy_key)), tuple(ops))
     references = _references(view, key, _kept(old_app, before), _kept(app, after))
     txn = merged(now_ms, own, *(Txn(*each) for each in references), *more, *cancels)
-    if (app and app.digest) == (old_app and old_app.digest):
-        return txn
-    is_rollback = app is not None and app.restores > 0
-    usual = record_deployed(view, ViewAfter(view, txn), key, is_rollback=is_rollback)
-    return merged(now_ms, txn, usual)
+    if app is None or app.restores or (old_app and old_app.digest == app.digest):
+        return txn  # a rollback can't ask, so it changes the place of nothing
+    saver = (deploy and deploy.saver) or saver
+    return merged(now_ms, txn, record_deployed(view, ViewAfter(view, txn), key, saver))
 
 
 def _waits(deploy: Deploy | None) -> object:

@@ -25,6 +25,8 @@ from actors.core.deploy.records import last_number, stored_app, with_current, wr
 from actors.core.deploy.worker_starts import forget_starts
 from actors.core.job.apps.deployed import code_of, find_app, unchecked_deploy
 from actors.core.job.work import put
+from actors.core.places.records import check_deployable
+from actors.core.places.syntax import syntax_of_app
 from actors.core.records.content import hold
 from actors.core.store.level import as_storable, has_new_defaults, level_of, too_new
 from actors.core.store.txn import Txn
@@ -37,7 +39,7 @@ from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
 from actors.model.notice import Notice
 from actors.model.origin import Origin
-from actors.model.usual_node import Saver
+from actors.model.saved_place import NO_SAVER, Saver
 
 
 class Wishes(NamedTuple):
@@ -48,11 +50,18 @@ class Wishes(NamedTuple):
     trial: str = ""
     python: str = ""
     origin: Origin | None = None
-    saver: Saver | None = None
+    saver: Saver = NO_SAVER
 
 
 def put_app(
-    view: View, name: str, contents: Contents, *, principal: str, is_checked: bool, now_ms: int
+    view: View,
+    name: str,
+    contents: Contents,
+    *,
+    principal: str,
+    is_checked: bool,
+    now_ms: int,
+    saver: Saver = NO_SAVER,
 ) -> Txn | None:
     """Return the transaction that makes a version current at once, or None if nothing changes.
 
@@ -63,7 +72,8 @@ def put_app(
     app = with_current(old, replace(version, is_checked=is_checked))
     if app == old and view.get(keys.deploy(name)) is None:
         return None
-    return write(view, name, app, None, now_ms, held)
+    _check_place(view, name, version, contents, saver)
+    return write(view, name, app, None, now_ms, held, saver=saver)
 
 
 def begin_deploy(
@@ -83,8 +93,10 @@ def begin_deploy(
     latest, app = view.get(keys.deploy(name)), stored_app(view, name)
     if latest is not None and latest.record.state == "storing":
         raise Busy(f"the last deploy of {name} is still storing its classes and schedules")
-    _try_definitions(view, name, contents, now_ms)
+    saver = _storable(view, wishes.saver)
     version, held = _new_version(view, name, contents, principal, now_ms)
+    _check_place(view, name, version, contents, saver)
+    _try_definitions(view, name, contents, saver, now_ms)
     checks = () if wishes.now else contents.checks
     deploy = Deploy(
         version=replace(version, is_checked=not wishes.now, origin=wishes.origin),
@@ -97,7 +109,7 @@ def begin_deploy(
         trial=wishes.trial,
         python=wishes.python,
         prune=wishes.prune,
-        saver=wishes.saver,
+        saver=saver,
     )
     deploy = warned(deploy, [*contents.warnings, *unshared_workers(view, contents.functions)])
     return write(view, name, app, deploy, now_ms, held)
@@ -124,13 +136,14 @@ def roll_back(
     *,
     principal: str,
     now_ms: int,
-    saver: Saver | None = None,
+    saver: Saver = NO_SAVER,
 ) -> Txn:
     """Return the transaction that deploys a kept version again. Raises NotFound, Conflict, Busy."""
     old, kept = find_app(view, name).record, kept_version(view, name, number)
     if kept.digest == old.digest:
         return write(view, name, old, _discarding(view, name, old.versions[0], now_ms), now_ms)
-    _try_definitions(view, name, contents, now_ms)
+    saver = _storable(view, saver)
+    _try_definitions(view, name, contents, saver, now_ms)
     again = replace(kept, version=last_number(view, name) + 1, restores=number)
     again = replace(again, deployed_ms=now_ms, principal=principal)
     later = (each.version for each in old.versions if each.version > kept.version)
@@ -219,8 +232,19 @@ def _other_apps(view: View, name: str) -> int:
     return view.count("app") + sum(e != name and not view.get(keys.app(e)) for e in names)
 
 
-def _try_definitions(view: View, name: str, contents: Contents, now_ms: int) -> None:
+def _storable(view: View, saver: Saver) -> Saver:
+    return saver if has_new_defaults(view) else Saver(saver.node, saver.is_on_machine)
+
+
+def _check_place(view: View, name: str, new: Version, contents: Contents, saver: Saver) -> None:
+    """Raise NodeNeeded while the user is present, if the functions need an answer."""
+    if (app := stored_app(view, name)) is None or app.digest != new.digest:
+        syntax = syntax_of_app(contents.code)
+        check_deployable(view, keys.app(name), contents.function_parts, saver, syntax)
+
+
+def _try_definitions(view: View, name: str, contents: Contents, saver: Saver, now_ms: int) -> None:
     """Raise the errors that storing the classes and schedules would have now."""
     for spec in contents.specs:
         if spec.trigger.defines:
-            store(view, name, spec, "", now_ms)
+            store(view, name, spec, "", now_ms, saver)

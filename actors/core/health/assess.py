@@ -33,7 +33,13 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.health.apps import failed_deploy, result_of_call
-from actors.core.health.delays import behind_waiters, delay_of, has_slept, with_obstacle
+from actors.core.health.delays import (
+    behind_waiters,
+    delay_of,
+    has_slept,
+    with_obstacle,
+    without_node,
+)
 from actors.core.health.failed_days import failed_days
 from actors.core.health.newest_artifacts import artifacts_after
 from actors.core.health.origin import REGULAR, Origin, origin_of
@@ -113,7 +119,7 @@ def assess(
         health = with_problem(health, delay, now_ms)
     else:
         health = with_problem(health, health.last if health.failures else None, now_ms)
-    health = replace(_with_move(view, subject, health), records=records_finding(view, subject))
+    health = replace(health, records=records_finding(view, subject))
     if schedule is not None:
         health = _with_days(view, keys.last(subject), schedule, health, work, results, now_ms)
     return None if health == blank else health
@@ -138,15 +144,6 @@ def _with_days(
     return replace(health, failed_days=failed_days(view, name, schedule, health, ran, now_ms))
 
 
-def _with_move(view: View, subject: str, health: HealthRecord) -> HealthRecord:
-    """Take over a new move. It is no problem, because a problem would hide later failures."""
-    usual = view.get(keys.usual_node(subject))
-    move = usual.record.move if usual else None
-    if move is None or move == health.move or move.at_ms < health.created_ms:
-        return health
-    return replace(health, move=move, told_of_move=())
-
-
 def _assess_app(
     view: View, rooms: Sequence[NodeRoom], subject: str, work: SubjectWork, now_ms: int
 ) -> HealthRecord | None:
@@ -157,15 +154,16 @@ def _assess_app(
     if failure is not None and failure.at_ms > max(health.unstarted_ms, from_ms):
         health = replace(health, unstarted_ms=failure.at_ms)
         results.append((failure, Origin(True, "a deploy")))
-    health = _with_move(view, subject, _counted(view, health, results, is_scheduled=False))
-    if stuck := behind_waiters(view, rooms, work.open, now_ms):
+    health = _counted(view, health, results, is_scheduled=False)
+    if stuck := behind_waiters(view, rooms, work.open, now_ms) or without_node(
+        view, work.open, now_ms
+    ):
         return with_problem(health, stuck, now_ms)
     # Without its record, an app that was stuck couldn't announce its recovery.
     is_announced = any(each.news == "broken" for each in health.announced.values())
     owes_recovery = is_announced and not health.failures
-    has_moved = health.move is not None and health.move.at_ms > from_ms
     has_failed = any(each.finding.at_ms > from_ms for each in health.separate)
-    if not (owes_recovery or has_moved or has_failed):
+    if not (owes_recovery or has_failed):
         return None
     return with_problem(health, health.last if health.failures else None, now_ms)
 
@@ -315,7 +313,7 @@ def _unstarted(
         was_asleep = (
             late_ms > limits.SCHEDULE_ON_TIME_S * 1000  # the cluster itself slept
             or "catchup" in before.reason
-            or any(has_slept(view, rooms, key, before.at_ms, fire.at_ms) for key in work.open)
+            or any(has_slept(view, rooms, key, before.at_ms) for key in work.open)
         )
         if not was_asleep or _has_taken_a_day(work.open[running[fire.detail]], fire.at_ms):
             detail = "a run was skipped, because an earlier run has not finished"

@@ -10,12 +10,11 @@ from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import name_of
 from actors.core.dag.definition import plan_of
+from actors.core.health.node_waits import long_wait, node_wait_of
 from actors.core.job.files.file_sets import holders_for
-from actors.core.job.usual_node.choice import awaited_worker_of, usual_wait
-from actors.core.job.usual_node.nodes import sole_node
-from actors.core.job.usual_node.ties import as_part, tie_of
-from actors.core.job.waiting.permits import first_full
-from actors.core.job.work import Work, load_job, waits_since_ms
+from actors.core.job.usual_node.nodes import may_sleep
+from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.work import load_job
 from actors.core.placement import NodeRoom, feasible
 from actors.core.scheduling.explain import explain
 from actors.core.scheduling.stalls import Stalls
@@ -39,8 +38,12 @@ def delay_of(
     assert entry is not None, "a job has its spec"
     spec = entry.record
     stuck_ms = work.since_ms + limits.HEALTH_UNPLACED_S * 1000
-    if work.state in ("pending", "running") and not work.is_held and now_ms >= stuck_ms:
-        nodes = _nodes_for(view, rooms, keys.last(key), spec, now_ms)
+    wait = node_wait_of(view, keys.last(key), now_ms) if now_ms >= stuck_ms else None
+    if wait is not None and (stuck := long_wait(view, wait, now_ms)):
+        return stuck
+    is_active = work.state in ("pending", "running") and not work.is_held
+    if wait is None and is_active and now_ms >= stuck_ms:
+        nodes = _nodes_for(view, rooms, keys.last(key), spec)
         if not nodes and work.state == "pending":
             reasons = {each for room in rooms for each in _lasting(spec, room)}
             detail = f"no node can run it: {'; '.join(sorted(reasons))}"
@@ -52,10 +55,14 @@ def delay_of(
                 names = " or ".join(sorted(name_of(view, node) for node in nodes))
                 detail = f"it has waited {duration_text(away_ms)} for node {names}, which is away"
                 return HealthFinding("stuck", stuck_ms, detail, key)
-    if long_wait := _long_usual_wait(view, key, work, now_ms):
-        return long_wait
     due_ms = max(spec.trigger.at_ms or 0, work.submitted_ms + (spec.trigger.delay_ms or 0))
     return _overdue(key, due_ms, spec.warn_after_ms, now_ms)
+
+
+def without_node(view: View, unfinished: Iterable[str], now_ms: int) -> HealthFinding | None:
+    """Return a problem if any of these calls has waited long for its app's node."""
+    waits = filter(None, (node_wait_of(view, keys.last(key), now_ms) for key in unfinished))
+    return next(filter(None, (long_wait(view, wait, now_ms) for wait in waits)), None)
 
 
 def behind_waiters(
@@ -83,42 +90,11 @@ def with_obstacle(
     return replace(delay, detail=f"{delay.detail}: {first['message']}")
 
 
-def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int, now_ms: int) -> bool:
+def has_slept(view: View, rooms: Sequence[NodeRoom], key: str, since_ms: int) -> bool:
     """Return whether all nodes that a job depends on have been away since a time, if briefly."""
     work = load_job(view, keys.last(key))
-    nodes = _nodes_for(view, rooms, work.job_id, work.spec, now_ms) if work else set()
+    nodes = _nodes_for(view, rooms, work.job_id, work.spec) if work else set()
     return bool(nodes) and all(up_ms > since_ms for up_ms in _sessions_ms(view, nodes, is_up=True))
-
-
-def _long_usual_wait(view: View, key: str, job: Job, now_ms: int) -> HealthFinding | None:
-    """Return a problem if a job has waited long for its usual node, although there are others."""
-    limit_ms = limits.USUAL_NODE_WAIT_S * 1000
-    stuck_ms = waits_since_ms(job, job) + limit_ms
-    if job.state != "pending" or job.is_held or now_ms < stuck_ms or sole_node(view):
-        return None
-    work = load_job(view, keys.last(key))
-    if work is None or first_full(view, work.spec):
-        return None
-    bound = usual_wait(view, work, now_ms)
-    if bound is None or (bound.until_ms is None and _is_one_of_many(view, work)):
-        return None
-    if awaited_worker_of(view, work, now_ms):  # only the time since its return counts
-        up_ms = _sessions_ms(view, {bound.node}, is_up=True)
-        if not up_ms or now_ms < (stuck_ms := max(stuck_ms, up_ms[0] + limit_ms)):
-            return None
-    remedy = "make room there" if bound.until_ms is None else "let that node take work again"
-    detail = (
-        f"it has waited {duration_text(limit_ms)} for its usual node {name_of(view, bound.node)}; "
-        f"{remedy}, or allow any node with `placement: {{spread: true}}`"
-    )
-    return HealthFinding("stuck", stuck_ms, detail, key)
-
-
-def _is_one_of_many(view: View, work: Work) -> bool:
-    """Return whether a job is a call, a child, an item or a batch, whose long queue is normal."""
-    part = as_part(view, work.job, work.spec)
-    is_call = tie_of(view, work.job, work.spec).startswith(keys.APPS)
-    return is_call or bool(work.job.stays_with) or part.is_fan_out or part.is_consumer
 
 
 def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFinding | None:
@@ -128,15 +104,13 @@ def _overdue(key: str, from_ms: int, limit_ms: int, now_ms: int) -> HealthFindin
     return HealthFinding("overdue", from_ms + limit_ms, detail, key)
 
 
-def _nodes_for(
-    view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec, now_ms: int
-) -> set[str]:
+def _nodes_for(view: View, rooms: Sequence[NodeRoom], job_id: str, spec: JobSpec) -> set[str]:
     """Return the nodes that run a job, or else those that it waits for."""
     if running := {entry.record.node for _, entry in view.scan(keys.attempts_of(job_id))}:
         return running
     work = load_job(view, job_id)
-    if work and (choice := awaited_worker_of(view, work, now_ms)):
-        return {choice.usual.node}
+    if work and (tie := tie_of(view, work.job, spec)) and may_sleep(view, tie.node):
+        return {tie.node}
     if away_with_files := holders_for(view, spec).away:
         return set(away_with_files)
     known = (keys.last(key) for key, _ in view.scan(keys.NODES))

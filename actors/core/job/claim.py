@@ -18,6 +18,7 @@ Rules:
   a job that is already `pending`.
 - The claim of a call by name checks `at(app/<name>)`, so no call starts on an outdated version.
 - The claim of a workspace's run checks `at(workspace)`, so only the run whose turn it is starts.
+- The claim of saved work that has yet to get its node stores that node, and checks `at(place)`.
 
 A finish and the claim behind it stay separate transactions, because cancelling either job would
 otherwise undo the other job's step.
@@ -38,8 +39,8 @@ from actors.core.job.files.workspace import awaited_run
 from actors.core.job.files.workspace_turns import take_turn
 from actors.core.job.finish import Ending
 from actors.core.job.states import move
-from actors.core.job.usual_node.choice import Choice, choice_for, wait_of
-from actors.core.job.usual_node.moving import move_warning, record_claim
+from actors.core.job.usual_node.ties import Tie, tie_of
+from actors.core.job.usual_node.waits import settled_by, wait_of
 from actors.core.job.waiting import permits
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.records.content import combined
@@ -84,8 +85,8 @@ def claim(
     work = load(view, job_id, task_index)
     if work is None:
         return Wait("gone", "the job is not in this node's view")
-    choice = choice_for(view, work, now_ms)
-    if wait := _obstacle(view, work, choice, node, gpus, now_ms):
+    tie = tie_of(view, work.job, work.spec)
+    if wait := _obstacle(view, work, tie, node, gpus, now_ms):
         return wait
     n = max(work.record.n, work.job.undone_n) + 1
     attempt = keys.attempt(job_id, work.task_index, n)
@@ -106,12 +107,10 @@ def claim(
         record = replace(record, after_failure=failed)
     else:
         state = at_claim(view, work, node, is_fresh=fresh is not None)
-    moved = ""
-    if choice is not None:
-        state = combined(state, record_claim(view, work, choice, node, now_ms))
-        moved = move_warning(view, work, choice, node)
+    if tie is not None:
+        state = combined(state, settled_by(view, tie, node))
     fresh = fresh or start_after_pool_loss(view, work, node, n)
-    warned = _with_warnings(work, record, fresh, moved)
+    warned = _with_warning(work, record, fresh)
     ops = [*warned, *state.ops, put(attempt, held), *(put(*each) for each in taken.items())]
     checks += (*state.checks, *map(absent, taken))
     events = () if work.spec.batch else (work.event("started", attempt=n, node=node),)
@@ -133,14 +132,11 @@ def _as_running(work: Work, n: int, now_ms: int) -> Job | Task:
     )
 
 
-def _with_warnings(
-    work: Work, record: Job | Task, fresh: FreshStart | None, moved: str
-) -> tuple[Op, ...]:
-    """Write a claimed record, and note on its job if it lacks its checkpoint or has moved."""
-    if fresh is None and moved in ("", work.job.move_warning):
+def _with_warning(work: Work, record: Job | Task, fresh: FreshStart | None) -> tuple[Op, ...]:
+    """Write a claimed record, and note on its job if it lacks its checkpoint."""
+    if fresh is None:
         return (put(work.key, record),)
-    job = record if isinstance(record, Job) else work.job
-    job = replace(job, fresh_start=fresh or job.fresh_start, move_warning=moved or job.move_warning)
+    job = replace(record if isinstance(record, Job) else work.job, fresh_start=fresh)
     if isinstance(record, Job):
         return (put(work.key, job),)
     return put(work.key, record), put(keys.job(work.job_id), job)
@@ -149,7 +145,7 @@ def _with_warnings(
 def _obstacle(
     view: View,
     work: Work,
-    choice: Choice | None,
+    tie: Tie | None,
     node: str,
     gpus: tuple[GpuGrant, ...],
     now_ms: int,
@@ -168,8 +164,8 @@ def _obstacle(
         return Wait("workspace", f"it is the turn of job {other}")
     if required_node(view, work) not in ("", node):
         return Wait("checkpoint", "another node has its checkpoint")
-    if choice and (bound := wait_of(view, work, choice, now_ms)) and bound.node != node:
-        return Wait("usual_node", "it waits for its usual node")
+    if tie and (bound := wait_of(view, work, tie, now_ms)) and bound.node != node:
+        return Wait("usual_node", "it waits for its node")
     if full := permits.first_full(view, work.spec):
         return Wait("concurrency", f"key {full.key}: all {full.max} permits are in use")
     if work.spec.local_gpu is not None and not gpus:

@@ -64,8 +64,7 @@ from actors.core.job.stopping.stop_reasons import (
     TOTAL_TIMEOUT,
     cancel_text,
 )
-from actors.core.job.usual_node.learning import record_job_success
-from actors.core.job.usual_node.ties import may_be_tied
+from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.waiting import retry
 from actors.core.job.waiting.poll import after_check, is_unmet_check
 from actors.core.job.work import Work, brief, load, part_of, put
@@ -211,7 +210,8 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
     if attempt.record.pool:
         wait_ms = pool_wait_ms(view, attempt.record, work.spec, is_stopping=work.stopping)
         return None if wait_ms is None else since_ms + wait_ms
-    spec = pinned(work.spec, required_node(view, work))
+    tie = tie_of(view, work.job, work.spec)
+    spec = pinned(work.spec, required_node(view, work) or (tie.node if tie else ""))
     if awaited_by(view, attempt_key):  # the lost node has nothing that is worth a wait
         spec = replace(work.spec, checkpoint=None)
     if work.stopping:
@@ -371,8 +371,8 @@ def _end(
     if work.spec.cache is not None and record.state == "succeeded" and not work.stopping:
         record, cached = _cached(view, work, record, ending, inputs)
         held, kept = Change(), combined(held, kept, cached)
-    if record.state == "succeeded" and (work.spec.checkpoint or may_be_tied(work.job, work.spec)):
-        kept = combined(kept, _of_success(view, work, ending, summary.node))
+    if record.state == "succeeded" and work.spec.checkpoint:
+        kept = combined(kept, at_success(view, work, has_artifacts=ending.artifacts is not None))
     is_quiet = work.spec.batch is not None and record.state == "succeeded"
     txn = Txn(
         checks=(*checks, *work.checks(), *held.checks, *kept.checks),
@@ -393,14 +393,6 @@ def _with_retry_line(view: View, work: Work, record: Job | Task) -> Job | Task:
     if record.last[-1].reason == NOT_STARTED:  # its detail blames its pool
         return record
     return replace(record, detail=interrupted_detail(view, work, record.last[-1]))
-
-
-def _of_success(view: View, work: Work, ending: Ending, node: str) -> Change:
-    """Return the effects of a success on the definition's usual node, and on the checkpoint."""
-    learned = record_job_success(view, work, node)
-    if work.spec.checkpoint is None:
-        return learned
-    return combined(learned, at_success(view, work, has_artifacts=ending.artifacts is not None))
 
 
 def _storable(ending: Ending) -> Ending:

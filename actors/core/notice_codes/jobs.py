@@ -14,7 +14,6 @@ CODES: Final[dict[str, str]] = {
     "fresh_start": (
         "An attempt started without the job's latest checkpoint, so it repeats some work."
     ),
-    "left_usual_node": "Saved work ran on another node than its [usual node](usual-node.md).",
     "malformed_date": "An input isn't a date of the `format` that its schema names.",
     "mismatched_types": (
         "A step's `if` compared values of different types, which always gives the same result."

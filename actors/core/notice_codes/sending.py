@@ -60,10 +60,6 @@ CODES: Final[dict[str, str]] = {
         "Your project or script has a lock file that the job can't use, so it may get other "
         "versions."
     ),
-    "machine_in_script": (
-        "A script of saved work names its machine. Nodes don't read sent files, so in a cluster "
-        "the work gets no [usual node](usual-node.md)."
-    ),
     "map_sends_local_code": (
         "`map` on a function of a deployed app runs your local code, and not the deployed version."
     ),

@@ -108,9 +108,6 @@ CODES: Final[dict[str, str]] = {
         "A job copies its checkpoint to another machine, but names no artifacts. After a success, "
         "only its own node has its files."
     ),
-    "unpinned": (
-        "A definition seems to need one machine, but its [usual node](usual-node.md) is in doubt."
-    ),
     "unread_batch": (
         "A stream trigger's command has no `stdin: input`, and neither it nor its sent files "
         "mention `JOBD_INPUT`."

@@ -17,8 +17,8 @@ from actors.core.job.files.file_sets import holders_for
 from actors.core.job.files.moves import can_send
 from actors.core.job.files.workspace import awaited_run, unfinished_runs, workspace_of
 from actors.core.job.stopping.displace import MACHINE_OWNER
-from actors.core.job.usual_node.choice import usual_wait
-from actors.core.job.usual_node.nodes import sole_node
+from actors.core.job.usual_node.nodes import absence_of, all_nodes
+from actors.core.job.usual_node.waits import usual_wait
 from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom
@@ -33,7 +33,6 @@ from actors.core.scheduling.reasons import (
     unsaved_reasons,
 )
 from actors.core.scheduling.waiting import as_placed
-from actors.core.spec.machine_signs import sign_of
 from actors.core.spec.quantity import duration_text
 from actors.core.store.view import View
 from actors.model import keys
@@ -52,10 +51,11 @@ def work_obstacles(
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     before = None if lends_on(view, work) else ahead(work.job_id, work.task_index)
     reasons, lacking = spec_obstacles(view, as_placed(view, work, now_ms), nodes, before)
-    if bound is not None and bound.holds(now_ms) and reasons[0]["code"] != "starting":
-        reasons = _with_checkpoint_wait(view, work, nodes, bound, reasons)
-    if (usual := usual_wait(view, work, now_ms)) and reasons[0]["code"] != "starting":
+    is_starting = reasons[0]["code"] == "starting"
+    if not is_starting and (usual := usual_wait(view, work, now_ms)):
         reasons = _with_usual_node(view, work, usual, reasons)
+    elif not is_starting and bound is not None and bound.holds(now_ms):
+        reasons = _with_checkpoint_wait(view, work, nodes, bound, reasons)
     record = work.record
     is_requeued = record.state == "pending" and record.reason
     if is_requeued and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
@@ -121,16 +121,12 @@ def _with_usual_node(
 ) -> list[dict[str, Any]]:
     """Replace the reasons that speak of all nodes, of which only one may run the job."""
     others = _without(reasons, "no_room", "no_node", "node_away")
-    if others == reasons or sole_node(view):
+    if others == reasons or all_nodes(view) == [bound.node]:
         return reasons
-    name, sign = name_of(view, bound.node), sign_of(work.spec)
-    text = f"waiting for its usual node {name}"
-    if sign:
-        text += f", because the job names {sign}"
-    if bound.until_ms is None:
-        return [new_reason("usual_node", text, node=bound.node), *others]
-    text += "; if the wait times out, the job runs on another node"
-    return [new_reason("usual_node", text, node=bound.node, due_ms=bound.until_ms), *others]
+    text = f"waiting for its node {name_of(view, bound.node)}"
+    if absence := absence_of(view, bound.node):
+        text += f", which {absence}"
+    return [new_reason("usual_node", text, node=bound.node), *others]
 
 
 def spec_obstacles(

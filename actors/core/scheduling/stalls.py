@@ -22,7 +22,7 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.core.job.display.display_name import named
 from actors.core.job.files.checkpoint_wait import pinned
-from actors.core.job.usual_node.choice import usual_wait
+from actors.core.job.usual_node.waits import usual_wait
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom, feasible, fits
 from actors.core.python.function_name import function_of
@@ -128,9 +128,9 @@ class Stalls:
         return idle_rooms(self._view)
 
     def _suitable(self, work: Work) -> list[NodeRoom]:
-        """Return the idle nodes that could run a job. A busy usual node doesn't let a job go."""
+        """Return the idle nodes that could run a job. Saved work never leaves its node."""
         bound = usual_wait(self._view, work, self._now_ms)
-        spec = pinned(work.spec, bound.node) if bound and bound.until_ms is None else work.spec
+        spec = pinned(work.spec, bound.node) if bound else work.spec
         return [idle for idle in self._idle_rooms if fits(spec, idle)]
 
     def _kept(self, work: Work, waiters: Sequence[Waiter], *, is_final: bool) -> Kept | None:

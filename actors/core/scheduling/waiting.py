@@ -14,12 +14,13 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_state import is_alone
-from actors.core.job.files.checkpoint_wait import bound_to, pinned, placed_there
+from actors.core.job.files.checkpoint_wait import Bound, bound_to, pinned, placed_there
 from actors.core.job.files.file_sets import Holders, holders_for
 from actors.core.job.files.workspace import awaited_run
-from actors.core.job.usual_node.choice import choose, usual_wait
-from actors.core.job.usual_node.ties import may_be_tied
+from actors.core.job.usual_node.ties import may_be_tied, tie_of
+from actors.core.job.usual_node.waits import usual_wait
 from actors.core.job.waiting.permits import first_full, hash_of, is_full
 from actors.core.job.waiting.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
@@ -49,6 +50,7 @@ from actors.model.keys import Key
 from actors.model.spec import JobSpec
 
 _WINDOW: Final = 256  # entries looked at in one pass
+_PLACES: Final = ("place", "usual")
 _ANYWHERE: Final = Holders()
 
 
@@ -202,16 +204,18 @@ class WaitingWork:
             self._children[key] = waits
 
     def _bind(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> JobSpec:
-        """Pin work to its checkpoint's node or its usual node, and watch for the end of that."""
+        """Pin work to its checkpoint's node or its own node, and watch for the end of that."""
         job_id, index = work_of(key)
         now_ms = self._now_ms()
         saved = bound_to(self._view, job_id, job, index, record, spec)
         if saved is not None:
             self._watchers.add(key, (keys.session(saved.node), keys.node(saved.node)))
-        choice = choose(self._view, job, record, spec, now_ms)
-        if choice is not None:
-            self._watchers.add(key, choice.read)
-        for bound in (saved, choice.bound if choice else None):
+        tie = tie_of(self._view, job, spec)
+        if tie is not None and self._is_alone and is_member(self._view, tie.node):
+            tie = None
+        if tie is not None and (tie.node or not self._is_alone):
+            self._watchers.add(key, tie.read)
+        for bound in (saved, Bound(tie.node, None) if tie and tie.node else None):
             if bound is not None and bound.holds(now_ms):
                 if bound.until_ms is not None:
                     self._revisits.at(key, bound.until_ms)
@@ -230,9 +234,9 @@ class WaitingWork:
             self.update(work)
 
     def nodes_changed(self) -> None:
-        """Bind the queue to its usual node when a second node joins. A lone node binds nothing."""
+        """Bind the queue to its nodes when a second node joins. A lone node binds nothing."""
         was_alone, self._is_alone = self._is_alone, is_alone(self._view)
-        if was_alone and not self._is_alone and self._view.count("usual"):
+        if was_alone and not self._is_alone and any(map(self._view.count, _PLACES)):
             self._revisits.after_change(keys.NODES, self._records([*self.backlog, *self.blocked]))
 
     def _records(self, work: list[tuple[str, int]]) -> Iterator[Key[Job | Task]]:

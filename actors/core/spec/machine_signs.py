@@ -8,10 +8,11 @@ from functools import lru_cache
 from typing import Any, Final
 
 from actors.core.spec.shebang import script_in
-from actors.core.supervisor.volume import volumes_of
+from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.spec import JobSpec, Placement
 
 _SHOWN_CHARS: Final = 60
+_ON_THE_HOST: Final = ("command", "python")
 _NO_PLACEMENT: Final = Placement()
 _LOOPBACK: Final = re.compile(
     r"""
@@ -22,7 +23,7 @@ _LOOPBACK: Final = re.compile(
     re.VERBOSE,
 )
 _ENGINE_HOST: Final = re.compile(r"host\.(?:docker|containers)\.internal")
-_COMMENT: Final = re.compile(r"^[ \t]*#.*", re.MULTILINE)
+_COMMENT: Final = re.compile(r"^[ \t]*(?:#|// ).*", re.MULTILINE)
 _BEFORE_LOCAL_PATH: Final = re.compile(
     r"""
     (?: (?<![\w.-]) (?:file|unix|local): (?://)? | sqlite:/// | [?&]host=
@@ -58,19 +59,32 @@ _FILE_ARGUMENTS: Final = re.compile(
     r"\b(?:borg|cd|cp|df|du|duplicity|find|kopia|ls|rclone|restic|rsync|tar|zip)( [^\n;|&]*)"
 )
 _ROOT_OR_HOME: Final = re.compile(r""" ['"]?(/|~[\w-]*)['"]?(?![^\s)])""")
+# In code, `/` also begins routes and the second halves of paths, so only these roots count.
+_PATH_IN_CODE: Final = re.compile(
+    r"""
+    (?<![+\w)\]}])(?<!\+\ )[fr]?['"]
+    ( (?:/(?:data|etc|home/\w+|mnt|opt|root|srv|Users|var)/|~/(?!\.cache\b)) [^\s'"]* )
+    """,
+    re.VERBOSE,
+)
 _ON_EVERY_MACHINE: Final = re.compile(r"/(?:dev|proc/self|(?:usr/)?s?bin)(?:/|$)")
 
 
 def is_unplaced(spec: JobSpec) -> bool:
-    """Return whether a job may have a usual node."""
+    """Return whether a job leaves the choice of its node to JobD."""
     return spec.placement == _NO_PLACEMENT
 
 
-def is_unplaced_job(job: Mapping[str, Any]) -> bool:
-    """Like `is_unplaced`, for the keys of a job or a step."""
-    placement = job.get("placement")
-    is_placed = any(placement.values()) if isinstance(placement, dict) else bool(placement)
-    return "type" in job and not is_placed
+def is_enclosed(job: dict[str, Any]) -> bool:
+    """Return whether a job runs in a sandbox or a container that has nothing of its node."""
+    if job["type"] in _ON_THE_HOST and job.get("isolated") is not True:
+        return False
+    volumes = job.get("volumes")
+    sources = [str(volume.get("source", "/")) for volume in volumes_of(job)]
+    has_volume = isinstance(volumes, str) or any("${{" in s or not is_relative(s) for s in sources)
+    has_network = job.get("network") not in (None, "", "bridge", "none")
+    has_host = "host-gateway" in str(job.get("extra_hosts"))
+    return not (has_volume or has_network or has_host or job.get("devices"))
 
 
 def is_fan_out(job: Mapping[str, Any]) -> bool:
@@ -78,11 +92,16 @@ def is_fan_out(job: Mapping[str, Any]) -> bool:
     return "map" in job or job.get("tasks", 1) != 1
 
 
-def sign_of(spec: JobSpec, *, is_server: bool = False) -> str:
-    """Return the first path or address of its machine that a job names, or ""."""
+def as_written(spec: JobSpec) -> dict[str, Any]:
+    """Return those keys of a job that can have a sign, as a step has them."""
     command = script_in(spec.argv) or spec.argv
     common = {"type": spec.type, "cwd": spec.cwd, "cmd": command, "environment": spec.environment}
-    return sign_in(spec.backend | common, is_server=is_server or spec.server is not None)
+    return spec.backend | common | {"isolated": spec.isolated}
+
+
+def sign_of(spec: JobSpec) -> str:
+    """Return the first path or address of its machine that a job names, or ""."""
+    return sign_in(as_written(spec), is_server=spec.server is not None)
 
 
 def sign_in(job: dict[str, Any], *, is_server: bool = False) -> str:
@@ -95,7 +114,7 @@ def sign_in(job: dict[str, Any], *, is_server: bool = False) -> str:
 
 def _paths(job: dict[str, Any]) -> Iterator[str]:
     folders = [volume.get("source") for volume in volumes_of(job)]
-    sees_host = job["type"] in ("command", "python")
+    sees_host = job["type"] in _ON_THE_HOST
     if sees_host:
         folders.append(job.get("cwd"))
     for folder in map(str, folders):
@@ -103,6 +122,7 @@ def _paths(job: dict[str, Any]) -> Iterator[str]:
             yield folder
     if sees_host:
         yield from map(_path_in, _texts(job))
+        yield _path_in_code(str(job.get("code")))
 
 
 def _addresses(job: dict[str, Any]) -> Iterator[str]:
@@ -110,8 +130,8 @@ def _addresses(job: dict[str, Any]) -> Iterator[str]:
     pattern = _ENGINE_HOST if has_own_network else _LOOPBACK
     for text in _texts(job):
         yield _address_in(text, pattern)
-    if not job.get("function"):  # its module also has the code of other functions
-        yield _address_in(str(job.get("code")), pattern)
+    for key in ("code", "modules"):
+        yield _address_in(str(job.get(key)), pattern)
 
 
 def _texts(job: Mapping[str, Any]) -> Iterator[str]:
@@ -134,6 +154,12 @@ def _path_in(text: str) -> str:
     for arguments in _FILE_ARGUMENTS.findall(text):
         paths += _ROOT_OR_HOME.findall(arguments)
     return next((path for path in paths if not _ON_EVERY_MACHINE.match(path)), "")
+
+
+@lru_cache(maxsize=256)
+def _path_in_code(text: str) -> str:
+    found = _PATH_IN_CODE.search(_COMMENT.sub("", text))
+    return found[1] if found else ""
 
 
 @lru_cache(maxsize=256)

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, Literal
 
-from actors.model.notice import Notice
-
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from actors.model.unpinned import Unpinned
 
 Syntax = Literal["yaml", "flags", "mapping", "decorator", "javascript"]
 
-KEEPS_ITS_WORK: Final = "keeps its work"  # the problem of the one item after a second node joins
+NO_FAILOVER: Final = "no longer fails over"  # the problem of the one item after an upgrade
 
 _SETTINGS: Final[dict[Syntax, tuple[str, str]]] = {  # the pin, and the setting for any node
     "yaml": ("placement: {node: NAME}", "placement: {spread: true}"),
@@ -35,25 +33,26 @@ _AMONG_OTHERS: Final = {
     _PLACE_BY_SYNTAX["decorator"]: " to a function's decorator",
     _PLACE_BY_SYNTAX["javascript"]: " to a registration's options",
 }
+_CHOICES: Final = 10
 _YAML_WORDS: Final = ("true", "false", "null", "yes", "no", "on", "off")
 
 
-def placement_advice(unpinned: Unpinned, syntax: Syntax) -> Notice:
-    """Return the problem, the setting that pins the work, and the setting that allows any node."""
-    if not unpinned.node:  # no pin would suit all parts
-        return Notice("unpinned", unpinned.problem, spread_advice([(unpinned.kind, syntax)]))
-    pin, spread = _SETTINGS[syntax]
-    node = unpinned.node
-    may_be_misread = node[:1].isdigit() or node in _YAML_WORDS
-    if syntax == "yaml" and may_be_misread:
-        node = f'"{node}"'
-    setting = f"`{pin.replace('NAME', node)}`"
-    if unpinned.is_example:
-        setting = f"a setting like {setting}"
-    remedy = f"To pin it, add {setting}{_place_of(unpinned.kind, syntax)}"
-    if not unpinned.is_spread:
-        remedy += f". To allow any node, add `{spread}`"
-    return Notice("unpinned", unpinned.problem, remedy)
+def with_advice(unpinned: Unpinned, syntax: Syntax) -> str:
+    """Say where work runs, and which setting allows any node."""
+    return f"{unpinned.problem}. {spread_advice([(unpinned.kind, syntax)])}"
+
+
+def move_advice(node: str, kind: str, syntax: Syntax) -> str:
+    """Return the setting that moves waiting work to a node, and the one that allows any node."""
+    spread = _SETTINGS[syntax][1]
+    return f"To move it, add `{_pin(node, syntax)}` or `{spread}`{_place_of(kind, syntax)}"
+
+
+def node_choices(nodes: Sequence[str], kind: str, syntax: Syntax) -> str:
+    """Return a line for each answer to the question of where work belongs."""
+    place = _place_of(kind, syntax)
+    pins = [f"To run it on {node}, add `{_pin(node, syntax)}`{place}." for node in nodes[:_CHOICES]]
+    return "\n".join([*pins, f"{spread_advice([(kind, syntax)])}."])
 
 
 def spread_advice(written: Iterable[tuple[str, Syntax]]) -> str:
@@ -70,6 +69,11 @@ def has_placement_advice(text: str) -> bool:
     """Return whether a text recommends one of these settings, in any syntax."""
     starts = (setting.partition("NAME")[0] for pair in _SETTINGS.values() for setting in pair)
     return any(f"`{start}" in text for start in starts)
+
+
+def _pin(node: str, syntax: Syntax) -> str:
+    may_be_misread = syntax == "yaml" and (node[:1].isdigit() or node in _YAML_WORDS)
+    return _SETTINGS[syntax][0].replace("NAME", f'"{node}"' if may_be_misread else node)
 
 
 def _listed(places: Iterable[str]) -> str:

@@ -26,7 +26,6 @@ from actors.model.job import Attempt
 from actors.model.keys import Key
 from actors.runtime import Effect, Tell
 
-_OF_USUAL_NODES: Final = ("usual", "run", "health")
 FOLLOWED_KINDS: Final = (
     "job",
     "task",
@@ -36,7 +35,8 @@ FOLLOWED_KINDS: Final = (
     "session",
     "fileset",
     "workspace",
-    *_OF_USUAL_NODES,
+    "place",
+    "usual",
 )
 _HOLDERS: Final = (keys.FILE_SETS, keys.NODES, keys.SESSIONS)  # say whether files can be fetched
 

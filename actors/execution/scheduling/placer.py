@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Iterator
 from actors.core import hand_over
 from actors.core.job.waiting.permits import hash_of, in_use
 from actors.core.placement import Candidate, NodeRoom, Placed, Shape, fits, place
+from actors.core.scheduling.cordoned_calls import awaited_work, has_other_node
 from actors.core.scheduling.pending import Pending
 from actors.core.scheduling.room import ClaimTurns
 from actors.core.scheduling.slot_table import SlotTable
@@ -84,6 +85,17 @@ class Placer:
         for entry in list(self._waiting.awaited.values()):
             if self._waiting.can_start(entry, self._rooms.open_here()):
                 yield from self._claimer.claim(entry.job_id, entry.task_index)
+
+    def start_awaited_calls(self) -> Iterator[Effect]:
+        """On a cordoned node, claim what its attempts wait for and no other node would start."""
+        for work in awaited_work(self._view, self._slots.waits):
+            room = self._rooms.open_here()
+            if not room.open_slots:
+                return
+            room = room._replace(capacity=room.capacity._replace(cordoned=False))
+            asker = self._waiting.listed_asker(work)
+            if asker and fits(asker.spec, room) and not has_other_node(self._view, asker.spec):
+                yield from self._claimer.claim(work.job_id, work.task_index)
 
     def claimant_of(self, message: HandOver, now_ms: int) -> str:
         """Return the node that should add a claim to a hand-over, or ""."""

@@ -88,6 +88,8 @@ def _error_in(problem: dict[str, Any]) -> JobdError:
     if kind is errors.PreconditionFailed:
         revision = problem.get("revision", 0)
         return errors.PreconditionFailed(message, revision=revision, remedy=remedy)
+    if kind is errors.NodeNeeded:
+        return errors.NodeNeeded(message, nodes=problem.get("nodes", ()), remedy=remedy)
     if kind is errors.ActorUnavailable:
         return errors.ActorUnavailable(message, maybe_executed=True, remedy=remedy)
     return kind(message, remedy=remedy)

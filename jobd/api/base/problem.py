@@ -14,7 +14,6 @@ import msgspec
 from actors import errors
 from actors.model.notice import Notice
 from actors.model.spec_warning import SpecWarning, marked
-from actors.model.unpinned import Unpinned
 
 STATUS: Final[dict[str, tuple[int, str]]] = {
     "actor_died": (503, "Actor died"),
@@ -35,6 +34,7 @@ STATUS: Final[dict[str, tuple[int, str]]] = {
     "mailbox_full": (429, "Busy"),
     "method_not_allowed": (405, "Method not allowed"),
     "no_quorum": (503, "No quorum"),
+    "node_needed": (409, "Node needed"),
     "node_unreachable": (503, "Node unreachable"),
     "not_found": (404, "Not found"),
     "outcome_unknown": (503, "Outcome unknown"),
@@ -55,8 +55,7 @@ STATUS: Final[dict[str, tuple[int, str]]] = {
 class Place(msgspec.Struct, frozen=True, omit_defaults=True):
     """A problem in a request body and its location.
 
-    `line` and `column` start at 1, and are 0 if they are unknown. A warning that asks for a
-    placement has `unpinned`, so that a client can give the advice in its own syntax.
+    `line` and `column` start at 1, and are 0 if they are unknown.
 
     A warning has a stable `code`, and its `message` joins its `text` and its `remedy`. It is
     `ignored` if the spec lists that code in `ignore`.
@@ -66,7 +65,6 @@ class Place(msgspec.Struct, frozen=True, omit_defaults=True):
     line: int
     column: int
     message: str
-    unpinned: Unpinned | None = None
     code: str = ""
     text: str = ""
     remedy: str = ""
@@ -102,6 +100,7 @@ class ProblemDetails(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=Tr
     idempotency_key: str = ""
     job_id: str = ""
     revision: int = 0  # of 412: where the object is; absent when it is gone
+    nodes: list[str] = []  # of `node_needed`: the names among which you can choose
 
 
 def problem_of(
@@ -130,4 +129,5 @@ def problem_of(
         idempotency_key=idempotency_key,
         job_id=job_id,
         revision=error.revision if isinstance(error, errors.PreconditionFailed) else 0,
+        nodes=error.nodes if isinstance(error, errors.NodeNeeded) else [],
     )

@@ -30,7 +30,7 @@ from jobd.api.define.effect import effect_of
 from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.code_check import check_code
 from jobd.api.jobs.consumer_warnings import consumer_warnings
-from jobd.api.jobs.fit import fit_warnings, unpinned_warnings
+from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.pipelines.pipelines import pipeline_request, pipeline_warnings
@@ -121,9 +121,7 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
 
     revision = await call.gateway.definitions.put(request, _expected(call, request), observe)
     warnings += of_edit
-    if isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
-        warnings += unpinned_warnings(view, request.key)
-    else:
+    if not isinstance(request.spec, ReadPipeline):  # its own warnings name the missing objects
         warnings += definition_warnings(view, request.key)
     effect = replace(
         effects[-1], revision=revision, warnings=places_of(warnings, _ignored(request))

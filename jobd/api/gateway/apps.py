@@ -17,7 +17,7 @@ from actors.core.job.apps.deployed import code_of, find_app
 from actors.core.placement import NodeRoom
 from actors.core.store.txn import Check, Txn, with_checks
 from actors.model import keys
-from actors.model.usual_node import Saver
+from actors.model.saved_place import Saver
 from jobd.api.gateway.repeats import Repeats
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_place
@@ -42,6 +42,7 @@ class Apps:
         *,
         principal: str,
         is_checked: bool,
+        saver: Saver,
         if_match: int | None,
         if_none_match: bool,
     ) -> int:
@@ -57,6 +58,7 @@ class Apps:
                 principal=principal,
                 is_checked=is_checked,
                 now_ms=now_ms,
+                saver=saver,
             )
             return with_checks(txn, checks) if txn else find_app(self._state, name).revision
 
@@ -81,9 +83,7 @@ class Apps:
 
         return await self._writer.write(decide)
 
-    async def roll_back(
-        self, name: str, number: int, *, principal: str, saver: Saver | None
-    ) -> int:
+    async def roll_back(self, name: str, number: int, *, principal: str, saver: Saver) -> int:
         """Deploy a kept version again. Raises InvalidSpec, NotFound, Conflict and Busy."""
 
         def decide() -> Txn:

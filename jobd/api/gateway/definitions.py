@@ -16,11 +16,13 @@ from actors.core.spec.hook import HookSpec
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.txn import Check, Txn, as_read, with_checks
 from actors.core.store.view import View
+from actors.files.node_files import NodeFiles
 from actors.model import keys
 from actors.model.spec_warning import SpecWarning
 from jobd.api.gateway import RequestKey, Written
 from jobd.api.gateway.consumers import Consumers
 from jobd.api.gateway.repeats import Repeats
+from jobd.api.gateway.script_signs import with_signs
 from jobd.api.gateway.secrets import SpecCheck
 from jobd.api.gateway.writer import check_absent, check_match
 
@@ -39,7 +41,10 @@ _ANYTHING = Expected()
 class Definitions:
     """Writes definitions. The methods raise the errors of `define`, and PreconditionFailed."""
 
-    def __init__(self, repeats: Repeats, check: SpecCheck, consumers: Consumers) -> None:
+    def __init__(
+        self, repeats: Repeats, check: SpecCheck, consumers: Consumers, files: NodeFiles
+    ) -> None:
+        self._files = files
         self._repeats = repeats
         self._state = repeats.state
         self._writer = repeats.writer
@@ -54,7 +59,7 @@ class Definitions:
         observe: Callable[[Defined], None] = lambda _: None,
     ) -> int:
         """Store a definition. `observe` sees each decision, and the last is the one that counts."""
-        request = await self._with_start(request)
+        request = await self._with_start(await self._with_signs(request))
 
         def decide() -> Txn | int:
             defined = self._decide(request, expected)
@@ -76,7 +81,7 @@ class Definitions:
         self, request: DefineRequest, key: RequestKey
     ) -> tuple[Written, list[SpecWarning]]:
         """Like `save`, unless this is a repeat. Raises IdempotencyMismatch, InFlight."""
-        request = await self._with_start(request)
+        request = await self._with_start(await self._with_signs(request))
         warnings: list[SpecWarning] = []
 
         def decide() -> Txn:
@@ -110,6 +115,10 @@ class Definitions:
             checks += self._check(request.job)
         defined = define(self._state, request, self._clock.now_ms())
         return defined._replace(txn=with_checks(defined.txn, checks))
+
+    async def _with_signs(self, request: DefineRequest) -> DefineRequest:
+        saver = await with_signs(self._state, self._files, request.saver, request.parts)
+        return request._replace(saver=saver)
 
     async def _with_start(self, request: DefineRequest) -> DefineRequest:
         """Find the present, because a trigger or a hook begins with the next event or record."""

@@ -121,7 +121,7 @@ class Gateway:
         self.groups = Groups(repeats, host, self.topics, contact, peers.node)
         self.consumers = Consumers(repeats, self.topics, self.groups)
         self.hooks, self.node_id = Hooks(repeats), peers.node
-        self.definitions = Definitions(repeats, self._check_spec, self.consumers)
+        self.definitions = Definitions(repeats, self._check_spec, self.consumers, own.files)
         self.registrations = Registrations(state, writer, self.consumers, clock=clock)
         self.webhooks = Webhooks(repeats, vault)
         self.servers = Servers(repeats, reads, own.explain)

@@ -14,12 +14,14 @@ from actors.model import keys
 from actors.model.app import App, AppCode
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp
+from jobd.api.gateway.script_signs import with_signs
 from jobd.api.jobs.deploys import EXAMPLE, Functions, deployed_name
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.principal import LOCAL
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
+from jobd.api.routing.submitter import saver_of
 from jobd.api.view_builders.deploys import deploy_view, version_view
 from jobd.api.view_builders.health import health_view
 from jobd.api.views.app_views import AppPage, AppView
@@ -90,9 +92,11 @@ async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
     scope `run`. Supports `If-Match` and `If-None-Match: *`.
     """
     name, code = deployed_name(call), AppCode(call.body.bases, call.body.functions)
-    revision = await call.gateway.apps.put(
+    gateway, contents = call.gateway, await read_text(lambda: contents_of(code), len(call.raw))
+    revision = await gateway.apps.put(
         name,
-        await read_text(lambda: contents_of(code), len(call.raw)),
+        contents,
+        saver=await with_signs(gateway.view, gateway.files, saver_of(call), contents.parts),
         principal=call.principal.token_id,
         is_checked=call.body.checked,
         if_match=call.if_match,

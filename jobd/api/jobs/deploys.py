@@ -16,6 +16,7 @@ from actors.errors import InvalidInput, NotFound
 from actors.model.app import AppCode, Function
 from actors.model.origin import Origin
 from jobd.api.base.reading import read_text
+from jobd.api.gateway.script_signs import with_signs
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
@@ -89,10 +90,12 @@ async def deploy_app(call: Call[ChangeQuery, DeployBody]) -> Reply:
     name, body = deployed_name(call), call.body
     code = AppCode(body.bases, body.functions, body.definitions)
     origin = Origin("", body.commit, body.has_edits) if body.commit else None
+    contents = await read_text(lambda: contents_of(code), len(call.raw))
+    saver = await with_signs(call.gateway.view, call.gateway.files, saver_of(call), contents.parts)
     revision = await call.gateway.apps.deploy(
         name,
-        await read_text(lambda: contents_of(code), len(call.raw)),
-        Wishes(body.now, body.prune, body.trial, body.python, origin, saver_of(call)),
+        contents,
+        Wishes(body.now, body.prune, body.trial, body.python, origin, saver),
         principal=call.principal.token_id,
     )
     return Reply(_latest(call), revision=revision)

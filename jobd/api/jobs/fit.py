@@ -6,15 +6,12 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from actors.core.alert.announce import destinations
-from actors.core.attention.unpinned import find_unpinned, syntax_of
 from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
 from actors.core.placement import NodeRoom
-from actors.core.places.parts import parts_of
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
-from actors.core.text.placement_advice import placement_advice
 from actors.model import keys
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
@@ -32,17 +29,6 @@ def fit_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.notify and not destinations(gateway.view):
         found.append(SpecWarning("$.notify", NO_ALERTS))
     return found
-
-
-def unpinned_warnings(view: View, key: str) -> list[SpecWarning]:
-    """Return the advice on a stored definition's placement, which each of its signs may ignore."""
-    unpinned = find_unpinned(view, key)
-    if unpinned is None:
-        return []
-    notice = placement_advice(unpinned, syntax_of(view, key))
-    signed = [part for part in parts_of(view, key) if part.sign]
-    is_ignored = bool(signed) and all(part.ignores(notice.code) for part in signed)
-    return [SpecWarning("$", notice, is_ignored=is_ignored, unpinned=unpinned)]
 
 
 def _placement_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:

@@ -13,7 +13,6 @@ from actors.core.trigger.health_subject import subject_of
 from actors.model import keys
 from actors.model.spec_warning import SpecWarning
 from jobd.api.gateway.referrers import referrers_of
-from jobd.api.jobs.fit import unpinned_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
@@ -45,7 +44,7 @@ def reference_warnings(view: View, references: Iterable[Reference]) -> list[Spec
 
 def definition_warnings(view: View, key: str) -> list[SpecWarning]:
     """Return the warnings about the references and the placement of a stored definition."""
-    return reference_warnings(view, references_of(view, key)) + unpinned_warnings(view, key)
+    return reference_warnings(view, references_of(view, key))
 
 
 @ROUTES.add(

@@ -20,15 +20,12 @@ from actors.core.attention.standing import (
     rejected_request,
     standing_items,
 )
-from actors.core.attention.unpinned import placement_item
 from actors.core.attention.usual_waits import wait_item
+from actors.core.health.node_waits import node_wait_of
 from actors.core.health.nodes import DISK_PROBLEMS
 from actors.core.history.history_port import ListJobs
-from actors.core.job.usual_node.nodes import absence_of
-from actors.core.job.work import load_job
 from actors.core.store.level import has_new_defaults
 from actors.core.store.view import View, walk
-from actors.core.text.placement_advice import KEEPS_ITS_WORK
 from actors.errors import Unavailable
 from actors.model import keys
 from actors.model.ids import make_id
@@ -43,7 +40,7 @@ from jobd.api.overview.unread_partitions import of_groups
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.view_builders.staying import reminders
+from jobd.api.view_builders.staying import without_failover
 from jobd.api.views.health_views import AttentionItem, AttentionList
 
 _FAILED: Final = JobList(state=["failed", "expired"])
@@ -88,8 +85,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     queued = live.of_queue(gateway, now_ms, stuck, has_disk_item=has_disk_item)
     items += [each async for each in queued if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
-    items += [each async for each in _of_usual_nodes(gateway, from_ms)]
-    items += await reminders(view, from_ms)
+    items += await without_failover(view, now_ms)
     items += await _of_usual_waits(gateway, now_ms)
     items += [each async for each in live.of_topics(gateway)]
     items += [each async for each in of_groups(gateway, now_ms)]
@@ -198,24 +194,21 @@ async def _of_webhooks(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
             yield item
 
 
-async def _of_usual_nodes(gateway: Gateway, from_ms: int) -> AsyncIterator[Item]:
-    async for key, entry in paced(walk(gateway.view, keys.USUAL_NODES)):
-        subject = key.removeprefix(keys.USUAL_NODES)
-        if item := placement_item(gateway.view, subject, entry.record, from_ms):
-            yield item
-
-
 async def _of_usual_waits(gateway: Gateway, now_ms: int) -> Iterable[Item]:
     """Return an item for the oldest job of each definition that waits for an absent node."""
     view, items = gateway.view, dict[str, Item]()
-    if not view.count("usual") or not any(
-        absence_of(view, keys.last(key)) for key, _ in view.scan(keys.NODES)
-    ):
+    if not (view.count("place") or view.count("usual")):
         return ()
     async for key, _ in paced(await live.newest_jobs(gateway, JobList(state=["pending"]), now_ms)):
-        if (work := load_job(view, keys.last(key))) and (item := wait_item(view, work, now_ms)):
-            items[item.subject] = item
+        wait = node_wait_of(view, keys.last(key), now_ms)
+        if wait is not None and wait.trouble and not _is_stuck(view, wait.tie.subject):
+            items[wait.tie.subject] = wait_item(view, wait)
     return items.values()
+
+
+def _is_stuck(view: View, subject: str) -> bool:
+    health = view.get(keys.health(subject))
+    return bool(health and health.record.problem and health.record.problem.state == "stuck")
 
 
 async def _of_deletions(gateway: Gateway, from_ms: int) -> Iterable[Item]:
@@ -244,8 +237,7 @@ async def _of_earlier_defaults(view: View) -> Iterable[Item]:
 
 def _rank(item: Item) -> tuple[bool, bool, bool, int]:
     kind = keys.kind(item.subject)
-    is_first = kind in _FIRST and item.problem != KEEPS_ITS_WORK
-    return not is_first, item.level == "warning", kind in _LAST, -item.since_ms
+    return kind not in _FIRST, item.level == "warning", kind in _LAST, -item.since_ms
 
 
 def _view(item: Item) -> AttentionItem:

@@ -147,10 +147,10 @@ def _facts(counts: dict[str, int]) -> list[str]:
 
 
 def _warnings(view: View, job_id: str, job: Job) -> str:
-    """Return a job's notices in one line. A move to another node has an item of its own."""
+    """Return a job's notices in one line."""
     groups = job_notices(view, job_id, job, reads_tasks=False)
     shown = (group.first for group in groups if not group.is_ignored)
-    return "; ".join(notice.line for notice in shown if notice.code != "left_usual_node")
+    return "; ".join(notice.line for notice in shown)
 
 
 async def of_queue(

@@ -36,7 +36,7 @@ from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.gateway.definitions import Expected
 from jobd.api.history.past_runs import summary_of
-from jobd.api.jobs.fit import NO_ALERTS, unpinned_warnings
+from jobd.api.jobs.fit import NO_ALERTS
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import reference_warnings
 from jobd.api.routing.call import Call, Reply, once
@@ -112,7 +112,7 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     )
     view = call.gateway.view
     warnings = await pipeline_warnings(view, read)
-    warnings += marked(of_edit + unpinned_warnings(view, request.key), read.spec.ignore)
+    warnings += marked(of_edit, read.spec.ignore)
     body = PipelinePut(
         name=request.name,
         revision=revision,

@@ -2,8 +2,8 @@
 
 A process inside a job names that job in the `JobD-Job` header, which `jobctl` and the client
 library set automatically. Like `traceparent`, the header is taken on trust and grants no access.
-The same holds for `JobD-Origin` and `JobD-Machine`, and for `JobD-Attempt`, with which a job claims
-a call as its own.
+The same holds for `JobD-Origin`, `JobD-Machine` and `JobD-Node`, and for `JobD-Attempt`, with which
+a job claims a call as its own.
 """
 
 from __future__ import annotations
@@ -14,21 +14,22 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from actors.core.cluster.node_names import id_of
 from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
-from actors.core.places.saving import saver_on
+from actors.core.places.saver import saver_on
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
 from actors.model.origin import Origin
+from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec
-from actors.model.usual_node import Saver
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
 from jobd.api.routing.call import Call
-from jobd.system.machine import MACHINE_HEADER
+from jobd.system.machine import MACHINE_HEADER, NODE_HEADER
 
 _NUMBER: Final = re.compile("[0-9]{1,9}")
 
@@ -62,9 +63,11 @@ def origin_in(call: Call[Any, Any]) -> Origin | None:
     return read_origin(text) if text else None
 
 
-def saver_of(call: Call[Any, Any]) -> Saver | None:
-    """Return the node from which a request saves a definition."""
+def saver_of(call: Call[Any, Any]) -> Saver:
+    """Return the node from which a request saves a definition, or for which it does so."""
     gateway, machine = call.gateway, call.headers.get(MACHINE_HEADER, "")
+    if answer := id_of(gateway.view, call.headers.get(NODE_HEADER, "")):
+        return Saver(answer, is_on_machine=True, is_answer=True)
     return saver_on(gateway.view, machine, gateway.node_id)
 
 

@@ -7,7 +7,6 @@ from typing import Final
 import msgspec
 
 from actors.core.attention.runs_on import runs_on
-from actors.core.attention.unpinned import advice_for
 from actors.core.registration import is_finished
 from actors.core.spec.registration import parse_registration, registration_schema
 from actors.model import keys
@@ -61,8 +60,6 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     warnings += of_edit + source_warnings(spec.events)
     notices = [warning.notice for warning in warnings]
     key = keys.schedule(name) if spec.cron else keys.trigger(name)
-    if advice := advice_for(call.gateway.view, key):
-        notices.append(advice)
     template = call.gateway.view.get(keys.template(name))
     ignore = template.record.ignore if template else ()
     views = tuple(NoticeView(*notice, ignored=notice.code in ignore) for notice in notices)

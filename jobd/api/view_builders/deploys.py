@@ -7,8 +7,6 @@ from collections.abc import Iterable, Iterator
 from msgspec.structs import replace
 
 from actors.core.attention.runs_on import runs_on
-from actors.core.attention.unpinned import advice_for
-from actors.core.deploy.definitions import key_of, owned
 from actors.core.deploy.notices import judged
 from actors.core.deploy.unfit import why_unfit
 from actors.core.job.apps.deployed import code_of, stored_spec
@@ -79,16 +77,6 @@ def _notices(view: View, app: str, deploy: Deploy) -> Iterator[NoticeGroup]:
         yield NoticeGroup(stored_notice(stored), is_ignored=True)
     if expiry := _expiry(view, deploy.version):
         yield judged(code_of(view, deploy.version), expiry)
-    if deploy.state != "done":
-        return
-    if misfit := advice_for(view, keys.app(app)):
-        yield judged(code_of(view, deploy.version), misfit)
-        return
-    for name in owned(view, app):
-        if advice := advice_for(view, key_of(view, name)):
-            template = view.get(keys.template(name))
-            is_ignored = template is not None and advice.code in template.record.ignore
-            yield NoticeGroup(advice, is_ignored=is_ignored)
 
 
 def _expiry(view: View, version: Version) -> Notice | None:

@@ -1,31 +1,38 @@
-"""Gather the work that stays on a node which was once alone, in turns of the event loop."""
+"""Gather the saved work that waits for a node instead of moving, in turns of the event loop."""
 
 from __future__ import annotations
 
 from actors.core.attention.item import Item
-from actors.core.attention.staying import lone_node_keeping, reminder, staying_text
+from actors.core.attention.usual_waits import (
+    homes_with_alternative,
+    is_newly_upgraded,
+    no_failover_item,
+    staying_text,
+)
+from actors.core.cluster.node_names import name_of
 from actors.core.store.view import View, walk
 from actors.model import keys
 from jobd.api.base.pacing import paced
 
 
-async def reminders(view: View, from_ms: int) -> list[Item]:
-    """Return an item for the work that has stayed, if a second node has joined since a time."""
-    staying = await _staying(view, joined_from_ms=max(from_ms, 0) + 1)
-    return [reminder(view, node, list(work), max(work.values())) for node, work in staying.items()]
+async def without_failover(view: View, now_ms: int) -> list[Item]:
+    """Return an item for the work that has stopped failing over at a recent upgrade."""
+    subjects = [
+        subject
+        async for key, entry in paced(walk(view, keys.PLACES))
+        if is_newly_upgraded(entry.record, now_ms)
+        and homes_with_alternative(view, subject := key.removeprefix(keys.PLACES))
+    ]
+    return [no_failover_item(view, subjects)] if subjects else []
 
 
 async def staying_warning(view: View, node: str) -> str | None:
     """Return the warning for a node that takes no jobs, if work is going to wait for it."""
-    work = (await _staying(view, joined_from_ms=0)).get(node)
-    return staying_text(view, node, list(work)) if work else None
-
-
-async def _staying(view: View, *, joined_from_ms: int) -> dict[str, dict[str, int]]:
-    """Return each node's definitions and apps, with the time at which the second node joined."""
-    staying: dict[str, dict[str, int]] = {}
-    async for key, entry in paced(walk(view, keys.USUAL_NODES)):
-        subject, usual = key.removeprefix(keys.USUAL_NODES), entry.record
-        if usual.joined_ms >= joined_from_ms and (node := lone_node_keeping(view, subject, usual)):
-            staying.setdefault(node, {})[subject] = usual.joined_ms
-    return staying
+    subjects = [
+        subject
+        async for key, _ in paced(walk(view, keys.PLACES))
+        if node in homes_with_alternative(view, subject := key.removeprefix(keys.PLACES))
+    ]
+    if not subjects:
+        return None
+    return f"this work waits for {name_of(view, node)}: {staying_text(view, subjects)}"

@@ -25,9 +25,10 @@ class WorkHealth(msgspec.Struct, frozen=True, kw_only=True):
     Unless it is `healthy`, `problem` gives the cause and `work` the job or run, as in `job/ID`.
     `since` is the last break or recovery, and `failures` counts the failed, missed and skipped
     runs in a row. `failed_work` has the last failures of work that had its own input or that a
-    person started, newest first. Work that stays on one node has a `usual_node`, and `moved`
-    says why it runs on another node at present. `skipped_days` and `failed_days` name a daily or
-    rarer schedule's days without a successful run, and the commands that backfill them.
+    person started, newest first. Work that stays on one node has a `usual_node`. `moved` is
+    always null, because no work leaves its node by itself. `skipped_days` and `failed_days`
+    name a daily or rarer schedule's days without a successful run, and the commands that backfill
+    them.
     """
 
     state: str

@@ -16,6 +16,7 @@ from jobd.api.base.failure import accepted
 from jobd.cli.base.output import note, warn
 from jobd.client.failover import Nodes
 from jobd.client.job_context import headers_of
+from jobd.client.node_question import with_node_answered
 from jobd.client.operation import Operation
 from jobd.client.retry import Patience, Retry
 from jobd.client.runner import Runner
@@ -50,7 +51,7 @@ class Client(Runner):
             asked = asked.with_headers(self.origin_headers)
             if asked.request.operation in _SUBMITS:
                 asked = _remembered(asked)
-        return super().call(asked)
+        return with_node_answered(super().call, asked)
 
     @property
     def url(self) -> str:

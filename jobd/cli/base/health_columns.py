@@ -17,8 +17,6 @@ def health_text(item: dict[str, Any]) -> str:
     if not health:
         return ""
     state, failures = str(health["state"]), health["failures"]
-    if state == "healthy" and health.get("moved"):
-        return f"{state} (on another node)"
     if state == "healthy" and (failed := health.get("failed_work")):
         return f"{state} (last failure {age(failed[0]['at'])} ago)"
     return f"{state} ({failures} in a row)" if failures > 1 else state

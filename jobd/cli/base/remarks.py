@@ -10,7 +10,6 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
-from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
 from jobd.cli.base.drawing.words import as_sentence, capitalized, dim, mark, relative, when
@@ -50,18 +49,18 @@ def say_place(saved: dict[str, Any], *, with_flags: bool = False) -> None:
         return
     message = runs_on["message"]
     if with_flags and runs_on["unpinned"]:
-        message = advice_with_flags(runs_on["unpinned"]).message
+        message = _advice_with_flags(runs_on["unpinned"])
     note(legible(as_sentence(message)))
 
 
-def advice_with_flags(unpinned: dict[str, Any]) -> Notice:
+def _advice_with_flags(unpinned: dict[str, Any]) -> str:
     """Reword a node's advice on placement for a definition that has no spec file."""
     import msgspec  # which most commands needn't load
 
-    from actors.core.text.placement_advice import placement_advice
+    from actors.core.text.placement_advice import with_advice
     from actors.model.unpinned import Unpinned
 
-    return placement_advice(msgspec.convert(unpinned, Unpinned), "flags")
+    return with_advice(msgspec.convert(unpinned, Unpinned), "flags")
 
 
 def say_changed(key: str, verb: str, effect: str = "") -> None:

@@ -9,10 +9,12 @@ from typing import Any, Final
 
 import click
 
+from actors.core.text.placement_advice import node_choices
 from actors.core.text.workspace_refusals import (
     fresh_folder_remedy,
     workspace_remedy,
 )
+from actors.errors import NodeNeeded
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import (
@@ -20,7 +22,7 @@ from jobd.cli.base.output import (
     note_warnings,
     print_one,
 )
-from jobd.cli.base.remarks import advice_with_flags, is_watched, say_done, say_next_run, say_place
+from jobd.cli.base.remarks import is_watched, say_done, say_next_run, say_place
 from jobd.cli.base.screen_reads import if_available
 from jobd.cli.base.session import Session, without_short_id
 from jobd.cli.base.stdio import outlive_output
@@ -188,15 +190,10 @@ def _start(
         if isinstance(spec, Document):
             spec = settle_document(session, spec)
         else:
-            spec = settle(session, spec, Path.cwd(), "flags")
+            spec = settle(session, spec, Path.cwd())
         if (noun := created_noun(spec)) != "job":
             _check_definition(noun, request, is_run=is_run)
-        made = submit_spec(
-            session,
-            refreshing(spec) if request.no_cache else spec,
-            request.idempotency_key,
-            request.resume,
-        )
+        made = _submit(session, request, spec)
         note_warnings(None, _warnings_of(made, request, typed))
         say_place(made, with_flags=request.file is None)
         if made.get("defined") or not request.stays:
@@ -217,6 +214,17 @@ def _start(
     raise SystemExit(_finish(client, request, ended, stay, is_run=is_run))
 
 
+def _submit(session: Session, request: Request, spec: Any) -> dict[str, Any]:
+    """Without a spec file, the answers to the node's question are flags."""
+    spec = refreshing(spec) if request.no_cache else spec
+    try:
+        return submit_spec(session, spec, request.idempotency_key, request.resume)
+    except NodeNeeded as question:
+        if request.file is None:
+            question.remedy = node_choices(question.nodes, "job", "flags")
+        raise
+
+
 def _check_pool(client: Client, request: Request, typed: TypedLine) -> None:
     if isinstance(spec := typed.spec, dict) and (spec.get("placement") or {}).get("pool"):
         from jobd.cli.jobs.advice.pool_line import check_pool
@@ -229,9 +237,7 @@ def _warnings_of(
 ) -> Iterator[dict[str, Any]]:
     """Yield the node's warnings. Without a spec file, their advice is about the command line."""
     for warning in made.get("warnings", ()):
-        if request.file is None and "unpinned" in warning:
-            yield warning | advice_with_flags(warning["unpinned"])._asdict()
-        elif request.file is None and typed.command and warning.get("code") == "line_in_cmd":
+        if request.file is None and typed.command and warning.get("code") == "line_in_cmd":
             if made.get("defined") or not request.stays:  # or else the ending has this advice
                 text = "the job will take the whole line for a program's name"
                 yield warning | {"text": text, "remedy": f"try `{typed.in_shell()}`"}

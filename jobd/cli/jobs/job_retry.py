@@ -110,7 +110,7 @@ def _with_edits(session: Session, job_id: str, inputs: tuple[str, ...]) -> dict[
     from jobd.client.resumed_edits import spec_to_resume
 
     spec = session.client.run(spec_to_resume(job_id, None, answers_of(session)))
-    return spec and settle(session, spec | input_key(inputs, spec), Path.cwd(), "flags")
+    return spec and settle(session, spec | input_key(inputs, spec), Path.cwd())
 
 
 def _repeat(

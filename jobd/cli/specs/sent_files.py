@@ -9,7 +9,6 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from actors.core.text.placement_advice import Syntax
 from actors.core.text.sizes import size_text
 from jobd.api.base.origin_header import origin_headers
 from jobd.cli.base.drawing.words import capitalized, dim
@@ -19,7 +18,6 @@ from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
-from jobd.client.sent_scripts import warn_of_scripts
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.env_files import with_env_files
@@ -40,7 +38,7 @@ class _Upload(NamedTuple):
     size_bytes: int
 
 
-def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
+def send_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of local paths. Raises Failure.
 
     In a dry run, the sets are computed but not uploaded.
@@ -61,8 +59,6 @@ def send_files(session: Session, spec: Any, start: Path, syntax: Syntax) -> Any:
             )
             sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
         _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
-        if not session.is_dry_run:
-            warn_of_scripts(spec, start, syntax, session.client.call)
     return sent
 
 

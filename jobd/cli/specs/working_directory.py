@@ -20,7 +20,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.core.supervisor.volume import is_name, volumes_of
-from actors.core.text.placement_advice import Syntax
 from actors.errors import InvalidSpec, JobdError, TooLarge
 from actors.limits import SPEC_BYTES
 from actors.model.notice import Notice
@@ -60,11 +59,9 @@ _LOCAL: Final = (
 )
 
 
-def settle(
-    session: Session, spec: dict[str, Any], start: Path, syntax: Syntax = "yaml"
-) -> dict[str, Any]:
+def settle(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:
     """Return a job's spec without relative paths, which begin at `start`. Raises Failure."""
-    settled: dict[str, Any] = with_sent_files(session, _placed(session, spec, start), start, syntax)
+    settled: dict[str, Any] = with_sent_files(session, _placed(session, spec, start), start)
     return settled
 
 
@@ -127,7 +124,7 @@ def _has_local_files(spec: dict[str, Any]) -> bool:
     return has_local_paths(spec)
 
 
-def with_sent_files(session: Session, spec: Any, start: Path, syntax: Syntax = "yaml") -> Any:
+def with_sent_files(session: Session, spec: Any, start: Path) -> Any:
     """Return a spec with file sets instead of the local paths in its `files`. Raises Failure."""
     if not isinstance(spec, dict) or not (
         spec.keys()
@@ -148,7 +145,7 @@ def with_sent_files(session: Session, spec: Any, start: Path, syntax: Syntax = "
         return spec  # most commands needn't load the code for files
     from jobd.cli.specs.sent_files import send_files
 
-    return send_files(session, spec, start, syntax)
+    return send_files(session, spec, start)
 
 
 def _placed(session: Session, spec: dict[str, Any], start: Path) -> dict[str, Any]:

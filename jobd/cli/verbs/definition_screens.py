@@ -168,7 +168,7 @@ def _header(
 ) -> list[str]:
     health, place = definition["health"] or {}, definition.get("runs_on") or {}
     causes = _causes(client, definition)
-    remarks = (health.get(key) or "" for key in (*DAY_FIELDS, "moved"))
+    remarks = (health.get(key) or "" for key in DAY_FIELDS)
     distinct = dict.fromkeys([*causes, *remarks, *problems])
     next_at = definition["next_at"]
     shared = {

@@ -25,7 +25,7 @@ from actors.core.define.request import DefineRequest
 from actors.core.deploy.contents import contents_of
 from actors.core.deploy.requests import put_app
 from actors.core.pipeline_spec import pipeline_from_mapping
-from actors.core.places.saving import saver_on
+from actors.core.places.saver import saver_on
 from actors.core.python.app_name import APP
 from actors.core.spec.job import job_from_mapping
 from actors.core.store.extension import ViewAfter

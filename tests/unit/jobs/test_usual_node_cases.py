@@ -25,7 +25,7 @@ from actors.core.job.usual_node.ties import inherited_tie, may_be_tied, tie_of
 from actors.core.pipeline_spec.reader import pipeline_from_mapping
 from actors.core.placement import DISK_FULL
 from actors.core.places.parts import sign_of_definition
-from actors.core.places.saving import saver_on
+from actors.core.places.saver import saver_on
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.app import App, AppCall, AppCode, Function
@@ -39,6 +39,7 @@ from actors.model.pipeline import Pipeline
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
 from actors.model.run import Run, Step
+from actors.model.saved_place import Saver, UsualNode
 from actors.model.schedule import Schedule
 from actors.model.session import Session
 from actors.model.spec import Placement
@@ -46,7 +47,6 @@ from actors.model.target import Target
 from actors.model.topic import Batch
 from actors.model.trigger import ServeSource, StreamSource, TriggerRecord
 from actors.model.unpinned import Unpinned
-from actors.model.usual_node import Saver, UsualNode
 from tests.unit.jobs.scene import GPU, NOW, Scene, function, job, node
 from tests.unit.tables import Says, cases, written
 

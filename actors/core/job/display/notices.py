@@ -27,7 +27,6 @@ from actors.model.notice import Notice, NoticeGroup
 # Records hold these texts without a remedy.
 _REMEDIES: Final = {
     "fresh_start": "to lose less work, set `checkpoint.copy_every` or a longer `checkpoint.wait`",
-    "left_usual_node": "check its result, and set `placement.node` if it must stay on one machine",
     "malformed_date": "correct the value",
     "mismatched_types": "correct the condition, or the value that it reads",
     "missed_event": "send a smaller event, or continue with `jobctl runs approve RUN STEP`",
@@ -80,7 +79,6 @@ def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator
     recorded = (
         output_notice(view, job_id, job) if is_single_and_over else None,
         unused_gpu_notice(view, job_id, job),
-        Notice("left_usual_node", job.move_warning) if job.move_warning else None,
         *checkpoint_notices(view, job_id, job),
         copy_notice(view, job_id, job),
         _image_notice(job),

@@ -17,9 +17,8 @@ from actors.core.job.files.moves import awaited_by
 from actors.core.job.files.workspace import awaited_run
 from actors.core.job.stopping.end_causes import INTERRUPTIONS, cause_of
 from actors.core.job.stopping.failure_text import failure_text
-from actors.core.job.usual_node.choice import choose
-from actors.core.job.usual_node.nodes import present_absence_of, sole_node
-from actors.core.job.usual_node.ties import may_be_tied
+from actors.core.job.usual_node.nodes import absence_of
+from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.waiting.permits import in_use
 from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.store.view import View
@@ -142,10 +141,6 @@ def _for_what(view: View, job: Job, spec: JobSpec) -> str:
 
 
 def _absent_usual_node(view: View, job: Job, spec: JobSpec) -> str:
-    """A sentence has no clock, so these words must stay true once the wait is over."""
-    if not may_be_tied(job, spec) or sole_node(view):
-        return ""
-    choice = choose(view, job, job, spec, job.since_ms)
-    node = choice.bound.node if choice and choice.bound else ""
-    absence = present_absence_of(view, node) if node else ""
-    return f" while its usual node {name_of(view, node)} {absence}" if absence else ""
+    tie = tie_of(view, job, spec)
+    absence = absence_of(view, tie.node) if tie and tie.node else ""
+    return f" while its node {name_of(view, tie.node)} {absence}" if tie and absence else ""

@@ -1,7 +1,5 @@
-"""Keep saved work on one node, and report each move.
+"""Keep saved work on its node, which `core/places` has chosen at the saving.
 
-`core/places` chooses the usual node, and `learning.py` finds one for the definitions that lack it.
-`part.py` decides which work stays there, `ties.py` asks that for a queued job, and `choice.py`
-makes the job wait. A claim by another node records its move (`moving.py`), so no crash can separate
-a move from its warning and its alert.
+`ties.py` finds the saved work and the `part.py` to which a job belongs. `lookup.py` reads the node
+of that part, and `waits.py` keeps the job waiting for it. Nothing here ever moves work.
 """

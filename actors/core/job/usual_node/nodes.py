@@ -1,49 +1,37 @@
-"""Read a definition's usual node, and whether a node takes work."""
+"""Find the node that a record names, and say why that node takes no work."""
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
 
-from msgspec.structs import replace
-
-from actors.core.cluster.absence import obstacles
+from actors.core.cluster.absence import obstacles, patience_ms
 from actors.core.cluster.adoption import is_member
+from actors.core.cluster.node_names import id_of, name_of
 from actors.core.placement import DISK_FULL, READ_ONLY
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.health import HealthRecord
-from actors.model.ids import id_time_ms, is_id
-from actors.model.keys import Key
+from actors.model.saved_place import WorkNode
 from actors.model.spec import JobSpec
-from actors.model.usual_node import UsualNode
 
-_DISK_PROBLEMS: Final = (DISK_FULL, READ_ONLY)
-
-
-class _Absence(NamedTuple):
-    past: str
-    present: str
+AWAY: Final = "is away"
 
 
-_PRESENT: Final = _Absence("", "")
+def work_node(view: View, node: str) -> WorkNode:
+    """Return the node that has an id or a name, for a record."""
+    node = id_of(view, node) or node
+    return WorkNode(node, name_of(view, node))
 
 
-def usual_of(view: View, subject: str) -> UsualNode | None:
-    """Return a definition's record. Like a pin, it follows the name of a restored node."""
-    entry = view.get(keys.usual_node(subject))
-    if entry is None:
-        return None
-    usual = entry.record
-    if usual.node and not is_member(view, usual.node):
-        for key, node in view.scan(keys.NODES):
-            if node.record.name == usual.name:
-                return replace(usual, node=keys.last(key))
-    return usual
+def current(view: View, node: WorkNode) -> str:
+    """Return the node's id, that of a successor with its name, or else the name that one needs."""
+    if not node.id or is_member(view, node.id):
+        return node.id
+    return id_of(view, node.name) or node.name
 
 
-def current_node(view: View, usual: UsualNode | None) -> str:
-    """Return the node on which a definition's new work stays, or ""."""
-    return usual.node if usual and not usual.is_retired and is_member(view, usual.node) else ""
+def all_nodes(view: View) -> list[str]:
+    """Return the ids of the nodes, oldest first."""
+    return [keys.last(key) for key, _ in view.scan(keys.NODES)]
 
 
 def misfit_of(view: View, node: str, spec: JobSpec) -> str:
@@ -52,48 +40,27 @@ def misfit_of(view: View, node: str, spec: JobSpec) -> str:
     return next((reason.message for reason in reasons if reason.code != "cordoned"), "")
 
 
-def members_at(view: View, time_ms: int) -> list[str]:
-    """Return the nodes that may have been members then. None joins before the time in its id."""
-    members = [keys.last(key) for key, _ in view.scan(keys.NODES)]
-    return [node for node in members if not is_id(node) or id_time_ms(node) <= time_ms]
-
-
-def sole_node(view: View) -> str:
-    """Return the cluster's only node, or ""."""
-    if view.count("node") != 1:
-        return ""
-    key, _ = next(view.scan(keys.NODES))
-    return keys.last(key)
-
-
 def absence_of(view: View, node: str) -> str:
-    """Return why a node has taken no work, such as `was away`, or "" if it takes work."""
-    return _absence(view, node).past
-
-
-def present_absence_of(view: View, node: str) -> str:
-    """Return the same in the present tense, such as `is away`."""
-    return _absence(view, node).present
-
-
-def _absence(view: View, node: str) -> _Absence:
+    """Return why a node takes no work, such as `is away`, or "" if it takes work."""
     if not is_member(view, node):
-        return _Absence("had been removed", "has been removed")
+        return "has been removed"
     session, entry = view.get(keys.session(node)), view.get(keys.node(node))
     if session is None or session.record.state != "up":
-        return _Absence("was away", "is away")
+        return AWAY
     if entry is not None and entry.record.cordoned:
-        return _Absence("was drained or cordoned", "is drained or cordoned")
-    disks = filter(None, (view.get(key) for key in _disk_keys(node)))
-    if any(disk.record.problem for disk in disks):
-        return _Absence("couldn't write to its disk", "can't write to its disk")
-    return _PRESENT
+        return "is drained or cordoned"
+    disks = (view.get(keys.health(f"{keys.node(node)}/{each}")) for each in (DISK_FULL, READ_ONLY))
+    return "can't write to its disk" if any(disk and disk.record.problem for disk in disks) else ""
 
 
-def keys_of_node(node: str) -> tuple[str, ...]:
-    """Return the keys on which `absence_of` depends."""
-    return keys.session(node), keys.node(node), *_disk_keys(node)
+def is_voter(view: View, node: str) -> bool:
+    """Return whether a node votes, as far as its record says."""
+    entry = view.get(keys.node(node))
+    if entry is None or entry.record.worker:
+        return False
+    return entry.record.profile is None or not entry.record.profile.has_no_vote
 
 
-def _disk_keys(node: str) -> list[Key[HealthRecord]]:
-    return [keys.health(f"{keys.node(node)}/{problem}") for problem in _DISK_PROBLEMS]
+def may_sleep(view: View, node: str) -> bool:
+    """Return whether a node's absence is normal, as that of a PC that is off at night."""
+    return not is_voter(view, node) and patience_ms(view, node) > 0

@@ -1,4 +1,4 @@
-"""Decide whether a part of saved work stays on its usual node, for schedulers and users alike."""
+"""A part of saved work, with the facts that decide where it runs."""
 
 from __future__ import annotations
 
@@ -10,48 +10,59 @@ from typing import Any
 
 from msgspec.structs import asdict
 
-from actors.core.cluster.adoption import is_member
 from actors.core.job.usual_node.nodes import misfit_of
-from actors.core.python.function_name import function_of
-from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.job import readable_part
-from actors.core.spec.machine_signs import sign_in, sign_of
+from actors.core.spec.machine_signs import as_written, is_enclosed, sign_in
 from actors.core.spec.problems import TooManyProblemsError
 from actors.core.store.view import View
 from actors.model.pipeline import StepSpec
 from actors.model.spec import JobSpec
-from actors.model.usual_node import UsualNode
 
 
 @dataclass
 class Part:
     """A definition's job, a step, a function of an app, or a job that one of these submits.
 
-    A definition's job has no `name`. Only a part without a placement `may_stay`. The items of a map
-    count as a fan-out.
+    A definition's job has no `name`. A map, a fan-out and the work of an app are `is_many`.
     """
 
     work: JobSpec | StepSpec
     name: str = ""
-    may_stay: bool = True
     is_step: bool = False
-    is_fan_out: bool = False
+    is_many: bool = False
     is_consumer: bool = False
     is_server: bool = False
+    script_sign: str = ""
 
     @property
     def mark(self) -> int:
-        """The part's entry in `UsualNode.fitted`, for which names would be too large."""
+        """The part's entry in `SavedPlace`, for which names would be too large."""
         return zlib.crc32(self.name.encode())
 
     @cached_property
+    def _written(self) -> dict[str, Any]:
+        return as_written(self.work) if isinstance(self.work, JobSpec) else self.work.job
+
+    @property
+    def type(self) -> str:
+        """The job type, or "" for a step that is a pipeline."""
+        return str(self._written.get("type", ""))
+
+    @cached_property
     def sign(self) -> str:
-        """The first path or address of its machine that a part without a placement names, or ""."""
-        if not self.may_stay:
-            return ""
-        if isinstance(self.work, JobSpec):
-            return sign_of(self.work, is_server=self.is_server)
-        return sign_in(self.work.job)
+        """The first path or address of its machine that the part names, or ""."""
+        is_server = self.is_server or (isinstance(self.work, JobSpec) and bool(self.work.server))
+        return sign_in(self._written, is_server=is_server) or self.script_sign
+
+    @property
+    def sees_machine(self) -> bool:
+        """Whether the part could do something else on another node."""
+        return bool(self.sign) or not is_enclosed(self._written)
+
+    @property
+    def is_special(self) -> bool:
+        """Whether the part is a step or a function that needs special hardware."""
+        return bool(self.name and self.spec and (self.spec.gpu or self.spec.devices))
 
     @cached_property
     def spec(self) -> JobSpec | None:
@@ -71,58 +82,14 @@ class Part:
         work = self.work
         given = asdict(work.placement) if isinstance(work, JobSpec) else work.job.get("placement")
         if not isinstance(given, Mapping):
-            return {}
+            return {"template": given} if given else {}
         return {key: setting for key, setting in given.items() if setting}
-
-    def ignores(self, code: str) -> bool:
-        """Return whether the part's `ignore` has a code."""
-        work = self.work
-        return code in (work.ignore if isinstance(work, JobSpec) else ignored_codes(work.job))
 
     def fits(self, view: View, node: str) -> bool:
         """Return whether a node could run the part while idle, as far as that is known yet."""
         return self.spec is None or not misfit_of(view, node, self.spec)
 
 
-def stays(view: View, usual: UsualNode, part: Part) -> bool:
-    """Return whether a part leaves the usual node only with an alert.
-
-    A part with a sign counts even before there is such a node, since its success chooses one.
-    """
-    if not is_covered(usual, part):
-        return False
-    if usual.node and (part.mark in usual.fitted or part.mark in usual.children):
-        return True
-    if usual.holds_all:
-        return (is_member(view, usual.node) and part.fits(view, usual.node)) or bool(part.sign)
-    if part.sign:
-        return True
-    # A single command got its usual node only because it fitted there.
-    return bool(usual.node) and (not part.is_step or part.fits(view, usual.node))
-
-
-def is_covered(usual: UsualNode, part: Part) -> bool:
-    """Return whether a usual node is meant for a part, which may not fit there."""
-    if not part.may_stay:
-        return False
-    if usual.holds_all:
-        return True
-    return not part.is_fan_out and (is_command(part) or bool(part.sign))
-
-
-def is_command(part: Part) -> bool:
-    """Return whether a part without a sign shares a usual node that doesn't hold all work."""
-    if not part.may_stay or part.is_fan_out or part.is_consumer:
-        return False
-    job_type = part.work.type if isinstance(part.work, JobSpec) else part.work.job["type"]
-    return job_type == "command"
-
-
-def function_part(function: str, queue: str, spec: JobSpec, *, may_stay: bool = True) -> Part:
+def function_part(function: str, queue: str, spec: JobSpec) -> Part:
     """Return a function of an app as a part. Each of its queues may need other resources."""
-    return Part(spec, f"{function} on {queue}" if queue else function, may_stay)
-
-
-def child_part(spec: JobSpec) -> Part:
-    """Return a child job as a part. Only a run shows which children a definition has."""
-    return Part(spec, f"child {function_of(spec) or spec.name}")
+    return Part(spec, f"{function} on {queue}" if queue else function, is_many=True)

@@ -1,13 +1,13 @@
-"""Find the definition or the app whose usual node applies to a job."""
+"""Find the saved work to which a job belongs, and so the node that it waits for."""
 
 from __future__ import annotations
 
-from typing import Final
+from typing import NamedTuple
 
-from actors.core.cluster.adoption import is_member
 from actors.core.job.origin.starter import runs_around, starter_of
-from actors.core.job.usual_node.nodes import usual_of
-from actors.core.job.usual_node.part import Part, child_part, function_part, stays
+from actors.core.job.usual_node.lookup import holds_all, node_of_part
+from actors.core.job.usual_node.nodes import current, work_node
+from actors.core.job.usual_node.part import Part, function_part
 from actors.core.job.work import load_job
 from actors.core.python.app_name import APP
 from actors.core.spec.machine_signs import is_unplaced, sign_of
@@ -15,9 +15,20 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job
 from actors.model.spec import JobSpec
-from actors.model.usual_node import UsualNode
 
-_NO_RECORD: Final = UsualNode()
+
+class Tie(NamedTuple):
+    """A job as a `part` of a definition or an app. Without a `node`, any node may claim it."""
+
+    subject: str
+    part: Part
+    node: str
+
+    @property
+    def read(self) -> tuple[str, ...]:
+        """The keys whose change may give the job another node."""
+        records = keys.place(self.subject), keys.usual_node(self.subject)
+        return (*records, keys.node(self.node)) if self.node else records
 
 
 def may_be_tied(job: Job, spec: JobSpec) -> bool:
@@ -25,27 +36,16 @@ def may_be_tied(job: Job, spec: JobSpec) -> bool:
     return job.cause is not None or spec.app_call is not None or APP in spec.labels
 
 
-def tie_of(view: View, job: Job, spec: JobSpec) -> str:
-    """Return the key of the definition or app whose node a job stays on, or "" for any node."""
-    if not is_unplaced(spec):
-        return ""
-    if job.stays_with:
-        return tie_to_app(view, spec) or _tie_of_child(view, job.stays_with, spec)
-    if subject := definition_of(view, job, spec):
-        usual = usual_of(view, subject) or _NO_RECORD
-        part = as_part(view, job, spec)
-        if (not _has_no_choice(view, usual) or part.sign) and stays(view, usual, part):
-            return subject
-    return "" if _is_of_broadcast(job) else tie_to_app(view, spec)
-
-
-def tie_to_app(view: View, spec: JobSpec) -> str:
-    """Return the key of an app on whose node an unplaced call stays, whoever makes it, or ""."""
-    subject = app_key_of(spec)
-    usual = usual_of(view, subject) if subject else None
-    if usual is None or not usual.holds_all or _has_no_choice(view, usual):
-        return ""
-    return subject if stays(view, usual, _as_call(spec)) else ""
+def tie_of(view: View, job: Job, spec: JobSpec) -> Tie | None:
+    """Return a job's tie, or None if it is a one-off job or has a placement."""
+    if not (found := _saved_work_of(view, job, spec)):
+        return None
+    subject, part = found
+    node = node_of_part(view, subject, part)
+    run = view.get(keys.run(job.run)) if job.run and node.id else None
+    if run is not None and run.record.node and part.is_step:  # an earlier release has begun it
+        node = work_node(view, run.record.node)
+    return Tie(subject, part, current(view, node))
 
 
 def inherited_tie(view: View, job: Job, spec: JobSpec) -> str:
@@ -54,12 +54,14 @@ def inherited_tie(view: View, job: Job, spec: JobSpec) -> str:
         return ""
     if job.retry_of and (original := view.get(keys.job(job.retry_of))):
         return original.record.stays_with
-    if job.cause.kind != "job" or not view.count("usual"):
+    if job.cause.kind != "job" or not (view.count("place") or view.count("usual")):
         return ""
     parent = load_job(view, job.cause.id)
-    subject = _holder_of(view, parent.job, parent.spec) if parent else ""
+    found = _saved_work_of(view, parent.job, parent.spec) if parent else None
+    if found is None or not holds_all(view, subject := found[0]):
+        return ""
     # Saved work that a job starts runs where its own saving has said.
-    return subject if subject and _namesake(view, spec) in ("", subject) else ""
+    return subject if _namesake(view, spec) in ("", subject) else ""
 
 
 def app_key_of(spec: JobSpec) -> str:
@@ -68,70 +70,37 @@ def app_key_of(spec: JobSpec) -> str:
     return keys.app(name) if name else ""
 
 
-def definition_of(view: View, job: Job, spec: JobSpec) -> str:
-    """Return the key of a job's definition, or "" if that can't give the job a usual node."""
-    if job.cause is None or not is_unplaced(spec):
+def _saved_work_of(view: View, job: Job, spec: JobSpec) -> tuple[str, Part] | None:
+    if not may_be_tied(job, spec) or not is_unplaced(spec):
+        return None
+    if job.cause is not None and job.cause.kind == "broadcast":
+        return None
+    if call := spec.app_call:
+        return keys.app(call.app), function_part(call.function, call.queue, spec)
+    if subject := _definition_of(view, job, spec):
+        return subject, _as_part(view, job, spec)
+    subject = job.stays_with or app_key_of(spec)
+    return (subject, Part(spec, "a child", is_many=True)) if subject else None
+
+
+def _definition_of(view: View, job: Job, spec: JobSpec) -> str:
+    if job.cause is None:
         return ""
     if job.run:
         run = view.get(keys.run(job.run))
         return keys.pipeline(run.record.pipeline) if run else ""
-    subject = starter_of(view, job.cause) or _namesake(view, spec)
-    if spec.batch is not None and view.get(keys.usual_node(subject)) is None:
-        return ""  # a success can't tell whether the consumer of an older release has spread
-    return subject
+    return starter_of(view, job.cause) or _namesake(view, spec)
 
 
-def as_part(view: View, job: Job, spec: JobSpec) -> Part:
-    """Return a job as a part of its definition."""
-    if job.stays_with:
-        return child_part(spec)
+def _as_part(view: View, job: Job, spec: JobSpec) -> Part:
     step = job.step.partition("/")[0]  # without the index of an item
     return Part(
         spec,
         step,
         is_step=bool(job.run),
-        is_fan_out=spec.fanned_out or _is_in_map(view, job.run, step),
+        is_many=spec.fanned_out or _is_in_map(view, job.run, step),
         is_consumer=spec.batch is not None,
     )
-
-
-def _as_call(spec: JobSpec) -> Part:
-    call = spec.app_call
-    return function_part(call.function, call.queue, spec) if call else Part(spec)
-
-
-def _tie_of_child(view: View, subject: str, spec: JobSpec) -> str:
-    usual = usual_of(view, subject)
-    if usual is None or not usual.holds_all or _has_no_choice(view, usual):
-        return ""
-    return subject if stays(view, usual, child_part(spec)) else ""
-
-
-def _holder_of(view: View, job: Job, spec: JobSpec) -> str:
-    """Return the definition or app with which a job stays on a node that is or was alone, or ""."""
-    if not is_unplaced(spec) or _is_of_broadcast(job):
-        return ""
-    if job.stays_with:
-        return job.stays_with
-    subject = definition_of(view, job, spec)
-    if subject and _holds(view, subject, as_part(view, job, spec)):
-        return subject
-    app = app_key_of(spec)
-    return app if app and _holds(view, app, _as_call(spec)) else ""
-
-
-def _holds(view: View, subject: str, part: Part) -> bool:
-    usual = usual_of(view, subject)
-    return usual is not None and usual.holds_all and stays(view, usual, part)
-
-
-def _is_of_broadcast(job: Job) -> bool:
-    return job.cause is not None and job.cause.kind == "broadcast"
-
-
-def _has_no_choice(view: View, usual: UsualNode) -> bool:
-    """Return whether there is only one node, and the usual node hasn't been removed."""
-    return view.count("node") < 2 and (not usual.node or is_member(view, usual.node))
 
 
 def _is_in_map(view: View, run_id: str, step_name: str) -> bool:

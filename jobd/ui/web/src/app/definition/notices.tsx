@@ -86,11 +86,6 @@ export function Notices(definition: DefinitionView) {
           </p>
         </div>
       )}
-      {health?.moved && (
-        <div className="notice ask">
-          <p>{prose(health.moved)}</p>
-        </div>
-      )}
       {schedule && <ScheduleNotices name={name} />}
       {trigger && <TriggerNotices {...trigger} />}
     </>
