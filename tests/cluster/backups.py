@@ -56,9 +56,9 @@ class Backups:
         return sorted(item["name"] for item in items if item["problem"] == problem)
 
     def kept(self):
-        """Return the work that the reminder of the join lists."""
+        """Return the work that no longer fails over since an upgrade."""
         items = self.node.call("GET", "/attention")["items"]
-        details = (item["detail"] for item in items if item["problem"] == "keeps its work")
+        details = (item["detail"] for item in items if item["problem"] == "no longer fails over")
         return [
             name for text in details for name in re.findall(r"[\w-]+", re.split("[:.]", text)[1])
         ]

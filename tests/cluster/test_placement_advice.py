@@ -57,11 +57,9 @@ def jobctl(environment, tmp_path):
 def check_advice(save):
     """`save` takes a setting, and returns the messages."""
     said = save("")
-    found = re.findall(r"To pin it, [^`]*`(.+?)`.* To allow any node, add `(.+?)`", said)
-    assert len(found) == 1 and "on its usual node" in said, said
-    pin, spread = found[0]
-    assert "n1" in pin or "pc" in pin
-    assert "To pin it" not in save(pin) + save(spread)
+    found = re.findall(r"runs only on node \w+\. To allow any node, add `(.+?)`", said)
+    assert found, said
+    assert "runs on any node" in save(found[0])
 
 
 def test_flags(jobctl):
@@ -103,12 +101,3 @@ def test_javascript(jobctl, tmp_path):
         return jobctl("run", "-e", "DB=localhost", "-f", "a.json", code=0).err
 
     check_advice(save)
-
-
-def test_a_sent_script_with_a_path_gets_a_warning(jobctl, tmp_path):
-    (tmp_path / "backup.sh").write_text("#!/bin/sh\nls /srv")
-    flags = "--every", "24h", "--send", "backup.sh"
-    said = jobctl("job", "create", "sent", *flags, "--", "./backup.sh", code=0).err
-    assert re.search("backup.sh names /srv.*`--node NAME`", said)
-    (tmp_path / "a.yaml").write_text("{name: b, type: command, cmd: ./backup.sh, trigger: manual}")
-    assert "`placement: {node: NAME}`" in jobctl("apply", "-f", "a.yaml", code=0).err

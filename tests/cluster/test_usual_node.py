@@ -2,7 +2,10 @@
 
 import json
 import os
+import pty
 import re
+import subprocess
+import sys
 
 import pytest
 
@@ -53,10 +56,24 @@ def pages() -> list[str]:
 def charts() -> int:
     return chart.submit().result()
 """
+DRAINED = """\
+import os, time, jobd
+app = jobd.App("blog", deployed=True)
+
+@app.job
+def render(n: int) -> str:
+    return os.environ["JOBD_NODE"]
+
+@app.job
+def report(gate: str) -> list[str]:
+    while not os.path.exists(gate):
+        time.sleep(0.05)
+    return [render.submit(0).result(), *render.map(range(6))]
+"""
 # More parents than slots, so their children need lent slots.
 CRAWL = """\
 export async function run() {
-  const child = { name: "page", type: "js", code: "export const run = () => 1" }
+  const child = { name: "page", type: "js", code: "export const run = () => 'localhost'" }
   const ids = await Promise.all([1, 2, 3].map(() => jobd.jobs.submit(child)))
   return (await Promise.all(ids.map((id) => jobd.jobs.wait(id)))).map((job) => job.node)
 }
@@ -96,18 +113,16 @@ def test_backups_stay_on_their_node(backups):
         )
 
 
-def test_status_and_saving_ask_for_a_placement(backups):
-    until(lambda: backups.kept() == BOTH)
+def test_saving_says_where_work_runs(backups):
     assert backups.save() == []
     for message in backups.places:
-        assert "runs on its usual node n1" in message
-        assert "`placement: {node: n1}`" in message
+        assert "runs only on node n1" in message
         assert "`placement: {spread: true}`" in message
 
 
-def test_event_jobs_without_paths_use_all_nodes(backups):
-    node, shell = backups.node, "/bin/echo https://example.org/a > /dev/null"
-    spec = {"name": "any", "type": "command", "shell": shell, "trigger": {"event": "tick"}}
+def test_sandboxed_event_jobs_use_all_nodes(backups):
+    node, code = backups.node, "export const run = () => 'https://example.org/a'"
+    spec = {"name": "any", "type": "js", "code": code, "trigger": {"event": "tick"}}
     assert not node.call("POST", "/jobs", spec).get("warnings")
     for _ in range(100):
         node.call("POST", "/events", {"type": "tick"})
@@ -115,7 +130,7 @@ def test_event_jobs_without_paths_use_all_nodes(backups):
 
 
 def test_the_items_of_a_map_use_all_nodes(backups):
-    step = {"type": "command", "shell": "sleep 0.2", "cwd": "/", "map": {"over": [*range(12)]}}
+    step = {"type": "command", "shell": "sleep 0.2", "map": {"over": [*range(12)]}}
     node = backups.node
     assert not node.call("PUT", "/pipelines/map", {"name": "map", "jobs": {"a": step}})["warnings"]
     run = node.call("POST", "/pipelines/map/trigger", {})["run_id"]
@@ -126,11 +141,10 @@ def test_the_items_of_a_map_use_all_nodes(backups):
 def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
     jobctl(backups, "node", "cordon", "n1")
     jobctl(backups, "start", "www")
-    assert "waiting for its usual node n1" in jobctl(backups, "job", "why", "www").lower()
+    assert "waiting for its node n1" in jobctl(backups, "job", "why", "www").lower()
     jobctl(backups, "job", "cancel", "www")
     assert backups.save(placement={"spread": True}) == []
     assert backups.run() == {"pc"}
-    assert backups.kept() == []
     jobctl(backups, "node", "uncordon", "n1")
 
 
@@ -142,29 +156,47 @@ def test_a_command_stays_on_its_lone_node_and_saving_chooses_a_node_of_this_mach
             line = "job", "create", "www", "--every", "24h", "ls /srv"
             (admin := tmp_path / "pc/admin.token").write_text(cluster.token)
             said = Jobctl(admin.parent)(*line, code=0).err
-            assert "runs on its usual node pc" in said and "warning" not in said
+            assert "runs only on node pc" in said and "warning" not in said
             pc.call("POST", "/schedules/www/fire", {})
             (job,) = succeeded(pc, "www", 1)
             assert job["node"] == pc.call("GET", "/status")["node"]
 
 
-def test_a_worker_that_may_be_promoted_is_awaited_until_it_votes(tmp_path):
-    settings = {"JOBD_CFG_CLUSTER__ROLE": "voter", "JOBD_CFG_NODE__WAIT_WHEN_AWAY": "24h"}
-    with (
-        running([tmp_path / "n1"], "--slots=2") as cluster,
-        cluster.worker("pc", "--slots=2", environment=settings) as pc,
-    ):
-        (tmp_path / "pc/admin.token").write_text(cluster.token)
-        at_pc = Jobctl(tmp_path / "pc")
-        at_pc("job", "create", "www", "--every", "24h", "ls /", code=0)
-        pc.call("POST", "/schedules/www/fire", {})
-        succeeded(pc, "www", 1)
-        at_pc("node", "cordon", "pc", code=0)
-        pc.call("POST", "/schedules/www/fire", {})
-        assert "waiting for its usual node pc" in at_pc("job", "why", "www", code=0).text.lower()
-        at_pc("cluster", "add", "pc", code=0)
-        moved, _ = succeeded(pc, "www", 2)
-        assert moved["node"] == cluster.nodes[0].call("GET", "/status")["node"]
+def test_a_drain_lets_a_job_finish_with_the_calls_that_it_awaits(tmp_path):
+    with running([tmp_path / "n1"], "--slots=1") as cluster:
+        node, project = cluster.nodes[0], tmp_path / "blog"
+        project.mkdir()
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, project)
+        (project / "blog.py").write_text(DRAINED)
+        jobctl("app", "deploy", "blog", code=0)
+        with cluster.worker("pc", "--slots=2"):
+            gate = {"kwargs": {"gate": str(tmp_path / "gate")}}
+            report = node.call("POST", "/apps/blog/functions/report", gate)["id"]
+            until(lambda: node.call("GET", f"/jobs/{report}")["state"] == "running")
+            jobctl("node", "drain", "n1", code=0)
+            other = node.call("POST", "/apps/blog/functions/render", {"kwargs": {"n": 0}})["id"]
+            (tmp_path / "gate").touch()
+            assert node.ended(report)["state"] == "succeeded"
+            assert node.call("GET", f"/jobs/{report}/output") == ["n1"] * 7
+            assert node.call("GET", f"/jobs/{other}")["state"] == "pending"
+
+
+def test_a_laptop_is_asked_which_node_a_path_means(tmp_path):
+    elsewhere = "from jobd.system import machine; machine._machine_id = lambda: b'laptop'"
+    laptop = [sys.executable, "-c", f"{elsewhere}; from jobd.cli.__main__ import main; main()"]
+    with running([tmp_path / "n1"]) as cluster, cluster.worker("pc"):
+        (tmp_path / "a.yaml").write_text("{name: www, shell: du /srv, trigger: manual}")
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, b"nas\npc\n")
+        environment = os.environ | {"JOBD_DATA": str(cluster.nodes[0].data)}
+        streams = {"stdin": terminal, "stdout": terminal, "stderr": terminal}
+        line = [*laptop, "apply", "-f", "a.yaml"]
+        subprocess.run(line, cwd=tmp_path, env=environment, check=True, timeout=60, **streams)
+        screen = os.read(keyboard, 10_000).decode()
+        for descriptor in (keyboard, terminal):
+            os.close(descriptor)
+        assert screen.count("Which node (n1, pc; Enter to cancel)?") == 2
+        assert "www runs only on node pc" in screen
 
 
 def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_spread(tmp_path):
@@ -205,9 +237,7 @@ def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them
             assert nodes_of_thumbnails() == {"n1"}
             # The idle PC doesn't hide that this wait can never end.
             assert "can never start" in node.ended(call("film"))["detail"]
-            (line,) = re.findall(
-                r"calls wait 10m for it.* To allow any node, add `(.+?)`", deploy()
-            )
+            (line,) = re.findall(r"only on node n1. To allow any node, add `(.+?)`", deploy())
             assert "blog runs on any node" in deploy(line)
             assert nodes_of_thumbnails() == {"n1", "pc"}
             assert "blog runs on any node" in jobctl("app", "rollback", "blog", code=0).err

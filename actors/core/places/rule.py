@@ -38,6 +38,7 @@ def choose_place(
     """Decide where these parts run. `earlier` is the record for the parts that the work `had`."""
     parts, nodes = list(parts), all_nodes(view)
     free = [part for part in parts if not part.placement]
+    is_placed = bool(parts) and not free
     by_mark = {part.mark: _placed(view, part, earlier) for part in parts if part.placement}
     by_mark |= {part.mark: _kept(view, part, had.get(part.mark), earlier) for part in free}
     fitting = {
@@ -49,7 +50,7 @@ def choose_place(
     free.sort(
         key=lambda part: (part.is_special, not part.sign, -len(fitting.get(part.mark, nodes)))
     )
-    table = _Table(view, saver, earlier.main, holds_all=earlier.holds_all and bool(free))
+    table = _Table(view, saver, earlier.main, holds_all=earlier.holds_all and not is_placed)
     for part in free:
         if by_mark[part.mark] is None:
             by_mark[part.mark] = table.node_for(part, fitting[part.mark])
@@ -57,7 +58,7 @@ def choose_place(
     found = {mark: node for mark, node in by_mark.items() if node is not None}
     ordinary = (found.get(part.mark) for part in free or parts if not part.is_special)
     main = next((node for node in ordinary if node and node.id), ANY_NODE)
-    is_lone = bool(free) and len(nodes) == 1 and not had and is_voter(view, nodes[0])
+    is_lone = not is_placed and len(nodes) == 1 and not had and is_voter(view, nodes[0])
     if not main.id and (is_lone or table.holds_all):
         main = work_node(view, nodes[0]) if is_lone else earlier.main
     place = SavedPlace(main=main, holds_all=is_lone or table.holds_all)

@@ -6,8 +6,6 @@ import sys
 
 from playwright.sync_api import expect
 
-from actors.core.health.usual_nodes import put_usual, refreshed
-from actors.core.health.work_index import SubjectWork
 from actors.core.job.work import put
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -212,17 +210,14 @@ def test_the_webhook_of_a_step_keeps_its_page(tab):
 
 def test_an_app_of_a_lone_node_says_where_it_stays_after_a_join(memory_tab):
     tab, served = memory_tab, memory_tab.node
-    node, app = served.node, keys.app("shop")
+    node = served.node
     set_level(served, SCHEMA)
     served.do(node.commit, Txn((), (put(keys.node("n1"), NodeRecord("n1")),)))
     served.call("PUT", "/apps/shop", {"bases": [FUNCTION], "functions": {"run": {}}})
     served.do(node.commit, Txn((), (put(keys.node("pc"), NodeRecord("pc")),)))
-    joined = refreshed(node.state, app, node.clock.time_ms, SubjectWork({}, {}, {}))
-    served.do(node.commit, put_usual(node.state, app, joined))
     tab.log_in("/")
-    tab.sees("The work that you saved while n1 was alone stays there: shop")
     tab.page.goto(f"{served.url}/app?name=shop")
-    tab.sees("runs on its usual node n1")
+    tab.sees("runs only on node n1")
 
 
 def test_a_definition_and_a_hook_say_where_they_run(memory_tab):
@@ -234,4 +229,4 @@ def test_a_definition_and_a_hook_say_where_they_run(memory_tab):
     tab.log_in("/definition?name=report")
     tab.sees("runs on node pc")
     tab.page.goto(f"{served.url}/hook?name=mail")
-    tab.sees("runs on any node. To pin it, add a setting like placement: {node: n1}")
+    tab.sees("runs only on node n1. To allow any node, add placement: {spread: true}")

@@ -39,8 +39,6 @@ FOLLOWED_ELSEWHERE = {
     "test_the_advised_policy_spares_the_neighbor",
     "left_by_clone": "unit/cli/test_apply_clones.py::"
     "test_they_are_named_until_the_printed_line_has_deleted_them",
-    "left_usual_node": "unit/rules/test_places.py::"
-    "test_work_that_does_not_fit_alerts_only_if_it_has_fitted",
     "lost_membership": "integration/groups/test_consumers.py::"
     "test_a_longer_timeout_outlasts_a_freeze",
     "map_sends_local_code": "unit/python/test_handles.py::"
@@ -72,7 +70,6 @@ FOLLOWED_ELSEWHERE = {
     "test_a_token_in_clear_to_another_machine_gets_one_warning",
     "unkept_cache": "integration/containers/test_kept_writes.py::"
     "test_the_advised_volume_saves_the_download",
-    "unpinned": "cluster/test_placement_advice.py::test_yaml",
     "unpulled_image": "environments/kubernetes/test_twins.py::test_an_imported_image",
     "unsearched_folders": "unit/cli/test_apply_repository.py::"
     "test_subfolders_that_are_too_large_to_search_lose_no_definition",

@@ -273,17 +273,6 @@ def test_unnamed_results(spec, follow):
     follow("jobctl run -d -f job.yaml", adding("--get", "--get model.pt"))
 
 
-@pytest.mark.parametrize("choice", ["placement: {node", "placement: {spread"])
-def test_machine_in_script(reader, desk, spec, follow, choice):
-    def place(reader, screen):
-        return editing(choice, "#", screen.advice(choice).replace("NAME", "n1"))(reader, screen)
-
-    desk.add_worker()
-    reader.write({"a.sh": "#!/bin/sh\nls /srv/www"})
-    spec("name: a\ncmd: ./a.sh\nfiles: [a.sh]\ntrigger: manual\n#")
-    follow(APPLY, place)
-
-
 def test_unshared_limit(reader, follow):
     def share(name):
         def step(reader, screen):

@@ -1,36 +1,34 @@
-"""Work never leaves the node that JobD has named without a warning and an alert."""
+"""Saved work never leaves the node that JobD has named."""
 
 import pytest
 
-from actors.core.health import assess, usual_nodes
-from actors.core.job.usual_node import choice, ties
+from actors.core.health import assess
+from actors.core.job.usual_node import nodes, ties
 from tests.sim.cluster.usual_nodes import live
 
 pytestmark = pytest.mark.slow
 
 
-def test_work_moves_only_while_its_node_is_absent_and_alerts_once():
-    outcome = live(0)
+@pytest.mark.parametrize("seed", range(2))
+def test_work_waits_for_its_node_whatever_happens(seed):
+    outcome = live(seed)
     assert not outcome.text
-    assert outcome.coverage["moved"]
+    assert outcome.coverage["claimed"]
+    assert outcome.coverage["waited"]
 
 
-def test_the_simulation_finds_a_silent_move(monkeypatch):
-    monkeypatch.setattr(assess, "_with_move", lambda view, subject, health: health)
-    assert live(0).letter == "alerts"
+def _unless_absent(view, node):
+    return "" if nodes.absence_of(view, node.id) else node.id
 
 
 @pytest.mark.parametrize(
-    ("module", "name", "released", "letter"),
+    ("module", "name", "bug", "letter"),
     [
-        (usual_nodes, "with_chosen_node", lambda view, subject, usual, saver: usual, "says"),
-        (ties, "stays", lambda view, usual, part: not part.is_fan_out, "stays"),
-        (ties, "tie_to_app", lambda view, spec: "", "warns"),
-        (choice, "_patience_ms", lambda view, node, usual: 0, "waits"),
+        (ties, "current", _unless_absent, "stays"),
+        (ties, "current", lambda view, node: node.id * nodes.is_member(view, node.id), "stays"),
+        (assess, "without_node", lambda view, unfinished, now_ms: None, "alerts"),
     ],
 )
-def test_the_simulation_finds_the_placement_of_earlier_releases(
-    monkeypatch, module, name, released, letter
-):
-    monkeypatch.setattr(module, name, released)
-    assert next(filter(None, (live(seed).letter for seed in range(20))), "") == letter
+def test_the_simulation_finds_a_move_or_a_silent_wait(monkeypatch, module, name, bug, letter):
+    monkeypatch.setattr(module, name, bug)
+    assert next(filter(None, (live(seed).letter for seed in range(5))), "") == letter

@@ -1,9 +1,9 @@
-"""No work runs anywhere but where JobD has said, unless there is an alert.
+"""No work runs anywhere but where JobD has said, and a long wait for that node has an alert.
 
 python -m tests.sim.cluster.usual_nodes --seeds 100 --seed 0        # exit code 1 on a violation
 
-Nodes join, fill up, drain, fail and return, and the definitions are saved again. The oracle reads
-only the line that each saving printed, claims, sessions and the alert's deliveries.
+Nodes join, fill up, are cordoned, drain, pause, fail, return and are removed, and the definitions
+are saved again. The oracle reads only the line that each saving printed, claims and the alerts.
 """
 
 from __future__ import annotations
@@ -12,9 +12,7 @@ import argparse
 import logging
 import random
 import sys
-from collections import Counter
 from functools import partial
-from itertools import filterfalse
 from multiprocessing import get_context
 from unittest import mock
 
@@ -30,15 +28,16 @@ from actors.core.python.app_name import APP
 from actors.core.spec.job import job_from_mapping
 from actors.core.store.extension import ViewAfter
 from actors.core.store.txn import Txn
+from actors.errors import NodeNeeded
 from actors.model import keys
 from actors.model.app import AppCode
 from actors.model.codec import SCHEMA, encode
 from actors.model.hook import Alert, HookRecord
 from actors.model.level import Level
+from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec, Placement
 from actors.model.trigger import EventSource
 from actors.store.replica_messages import SubmitTxn
-from jobd.api.view_builders.jobs import job_view
 from tests.sim.cluster.host import at
 from tests.sim.cluster.machine import SLOTS
 from tests.sim.cluster.monitor import Monitor
@@ -56,35 +55,24 @@ _LONE = ("schedule/certbot", "schedule/shards", "pipeline/dumps", "app/blog")
 _SUBJECTS = ("schedule/www", "pipeline/db", *_LONE)
 # The simulated nodes run only commands, so the calls of the app are commands with its label.
 _CALL = JobSpec(name="thumbnail", type="command", argv=("300:0",), labels={APP: "blog"})
-_WAIT_S, _WORKER_WAIT_S = 6, 12
-_SKEW_MS = 1000
+_WAIT_S = 6
 
 
-class MoveMonitor(Monitor):
+class PlaceMonitor(Monitor):
     """Also checks each claim of the definitions."""
 
-    def __init__(self, host, order, machines):
+    def __init__(self, order, machines):
         super().__init__(order, machines)
         self.usual = {}  # the node that each definition's saving has named
-        self.absences = Counter()  # by node
-        self.moves = {subject: set() for subject in _SUBJECTS}  # the absences that moved it
-        self.deliveries = {}
-        self._host, self._left_ms, self._run_nodes = host, {}, {}
+        self.broken = set()  # the definitions that have had an alert
 
     def takes_jobs(self, node):
         record = self.truth.get(keys.node(node))
         return bool(record) and self._session_of(node) > 0 and not record.record.cordoned
 
-    def alerts(self, subject):
-        notices = [notice for notices in self.deliveries.values() for notice in notices]
-        return sum((notice["subject"], notice["news"]) == (subject, "moved") for notice in notices)
-
     def _commit(self, node, txn):
-        present, revision = list(filter(self.takes_jobs, self._machines)), self.truth.revision
+        revision = self.truth.revision
         super()._commit(node, txn)
-        for name in filterfalse(self.takes_jobs, present):
-            self.absences[name] += 1
-            self._left_ms[name] = self._host.true_ms
         for key, _ in txn.ops:
             entry = self.truth.get(key)
             if entry is not None and entry.revision > revision:
@@ -95,44 +83,19 @@ class MoveMonitor(Monitor):
         if kind == "attempt":
             self._check_claim(keys.attempt_parts(key)[0], record.node)
         elif kind == "delivery":
-            self.deliveries[key] = record.event.data["notices"]
+            notices = record.event.data["notices"]
+            self.broken |= {notice["subject"] for notice in notices if notice["news"] == "broken"}
 
     def _check_claim(self, job_id, node):
-        entry = self.truth.get(keys.job(job_id))
-        job = entry.record
+        job = self.truth.get(keys.job(job_id)).record
         if job.name == "filler":
             return
         subject = keys.app("blog") if job.name == _CALL.name else keys.schedule(job.name)
         if job.run:
             subject = keys.pipeline(self.truth.get(keys.run(job.run)).record.pipeline)
-        usual, of_run = self.usual.get(subject), self._run_nodes.get(job.run)
-        if job.run:
-            self._run_nodes[job.run] = node
-        for expected in filter(None, (of_run, usual)):
-            if expected == node:
-                break
-            text = f"{subject} ran on {node}, although {expected} takes jobs"
-            need(not self.takes_jobs(expected), "stays", text)
-        left = of_run or usual
-        if left not in (None, node):
-            if left == usual:
-                self._check_wait(subject, usual)
-            self.moves[subject].add((left, self.absences[left]))
-            self.coverage["moved"] += 1
-        is_elsewhere = bool({usual, of_run} - {None, node})
-        warning = job_view(self.truth, job_id, entry).warning
-        if is_elsewhere or job.n == 1:
-            need(bool(warning) == is_elsewhere, "warns", f"{subject} on {node}: {warning}")
-
-    def _check_wait(self, subject, usual):
-        """A wait counts from the start of an absence, or from that of a job if the node is up."""
-        wait_s = _WAIT_S if subject in _LONE else 0
-        is_requeuing = self.truth.get(keys.node(usual)).record.drain == "requeue"
-        if self._machines[usual].is_worker and not is_requeuing:
-            wait_s = _WORKER_WAIT_S
-        if not self._session_of(usual) and (usual, self.absences[usual]) not in self.moves[subject]:
-            waited_ms = self._host.true_ms - self._left_ms[usual]
-            need(waited_ms + _SKEW_MS >= wait_s * 1000, "waits", f"{subject} after {waited_ms} ms")
+        said = self.usual.get(subject, node)
+        need(node == said, "stays", f"{subject} ran on {node}, but its saving said {said}")
+        self.coverage["claimed"] += 1
 
 
 class Backups(Simulation):
@@ -140,29 +103,27 @@ class Backups(Simulation):
 
     def __init__(self, seed):
         super().__init__(seed, faults=random.Random(seed).choice((None, LOSSY)))
-        self.monitor = MoveMonitor(self.host, self.order, self.machines)
+        self.monitor = PlaceMonitor(self.order, self.machines)
         self.clients = Clients(self.host, self.machines, self.monitor, self.rng)
         receiver = SimReceiver(self.host, self.rng)
         for machine in self.machines.values():
             machine.receiver, machine.watches_health, machine.schedules = receiver, True, True
-            machine.wait_when_away_ms = _WORKER_WAIT_S * 1000
+            machine.wait_when_away_ms = 12_000
         self.machines["b"].is_worker = self.rng.random() < 0.5
         self._signed_step = self.rng.choice(list(_PLAIN))
 
     def run(self):
         self._set_up()
-        troubles = [self._fill, self._drain, self._fail, self._cut_off, self._save]
-        for trouble in self.rng.sample(troubles, len(troubles)):
+        troubles = [self._fill, self._cordon, self._drain, self._pause, self._fail, self._cut_off]
+        for trouble in self.rng.sample([*troubles, self._save], 7):
             trouble(self.rng.choice([*self.monitor.usual.values(), self.rng.choice(self.names)]))
             for _ in range(3):
                 self.clients.submit(_CALL)
             self._await(lambda: self.is_ready and all(map(self.monitor.takes_jobs, self.names)))
             self.run_for(6)
-            for subject, moves in self.monitor.moves.items():
-                alerts = self.monitor.alerts(subject)
-                need(alerts == len(moves), "alerts", f"{alerts} for {subject}, moved by {moves}")
         unfinished = set(self.monitor.truth.jobs.unfinished())
         self._await(lambda: unfinished.isdisjoint(self.monitor.truth.jobs.unfinished()))
+        self._remove("a")
 
     def _set_up(self):
         self.boot("a", "b")
@@ -212,7 +173,7 @@ class Backups(Simulation):
         self._await(lambda: all(map(truth.get, _LONE)))
         for request in requests:
             line = runs_on(truth, request.key).text
-            need(line == f"{request.name} runs on its usual node a", "says", line)
+            need(line == f"{request.name} runs only on node a", "says", line)
 
     def _save(self, machine):
         """Save a new version of the other definitions from a machine, through any node."""
@@ -226,12 +187,17 @@ class Backups(Simulation):
 
     async def _put(self, request, machine, gateway):
         saver = saver_on(gateway.view, machine, gateway.node_id)
-        await gateway.definitions.put(request._replace(saver=saver))
+        try:
+            await gateway.definitions.put(request._replace(saver=saver))
+        except NodeNeeded as question:
+            need(machine == "laptop", "says", f"{question.message}, on {machine}")
+            machine = self.rng.choice(question.nodes)
+            await gateway.definitions.put(request._replace(saver=Saver(machine, True, True)))
         line = runs_on(gateway.view, request.key).text
-        node = line.removeprefix(f"{request.name} runs on its usual node ")
+        node = line.removeprefix(f"{request.name} runs only on node ")
         is_first = request.key not in self.monitor.usual
         expected = self.monitor.usual.setdefault(request.key, node)
-        need(node == (machine if is_first and machine in self.names else expected), "says", line)
+        need(node == (machine if is_first else expected), "says", line)
 
     def _await(self, condition):
         need(self.run_until(condition, 60), "progress", "the cluster doesn't recover")
@@ -249,6 +215,34 @@ class Backups(Simulation):
         self.run_for(self.rng.uniform(1, 10))
         self.clients.uncordon(node)
 
+    def _cordon(self, node):
+        """The node's work has to wait, and so it must alert."""
+        self.clients.ask(lambda gateway: gateway.cluster.cordon(node))
+        self._await(lambda: not self.monitor.takes_jobs(node))
+        self._await_alerts(node)
+        self.clients.uncordon(node)
+
+    def _await_alerts(self, node):
+        self.clients.submit(_CALL)
+        waiting = {subject for subject, home in self.monitor.usual.items() if home == node}
+        is_told = self.run_until(lambda: waiting <= self.monitor.broken, 60)
+        need(is_told, "alerts", f"none for {waiting - self.monitor.broken}")
+        self.monitor.coverage["waited"] += len(waiting)
+
+    def _pause(self, node):
+        self.host.pause(node, duration_s := self.rng.uniform(1, 20))
+        self.run_for(duration_s)
+
+    def _remove(self, node):
+        """No node commits by itself here, so this deletes the records that a removal deletes."""
+        self.crash(node, back_s=3600, power=True)
+        self._await(lambda: not self.monitor.takes_jobs(node))
+        gone = Txn((), ((keys.node(node), None), (keys.session(node), None)))
+        self.host.ask(at("c", addresses.REPLICA), SubmitTxn(gone))
+        self._await(lambda: self.monitor.truth.get(keys.node(node)) is None)
+        self._await_alerts(node)
+        self.run_for(20)
+
     def _fail(self, node):
         self.crash(node, back_s=self.rng.uniform(1, 20), power=self.rng.random() < 0.5)
 
@@ -261,14 +255,14 @@ class Backups(Simulation):
 def live(seed: int) -> Outcome:
     """Run a seed to its end or its first violation."""
     sim = Backups(seed)
-    with mock.patch.object(limits, "USUAL_NODE_WAIT_S", _WAIT_S):
+    with mock.patch.multiple(limits, USUAL_NODE_WAIT_S=_WAIT_S, HEALTH_UNPLACED_S=_WAIT_S):
         letter, text = broken_by(sim.run)
     jobs, coverage = sim.monitor.truth.count("job"), dict(sim.monitor.coverage)
     return Outcome(seed, letter, text, sim.host.trace_hash, sim.steps, sim.crashes, jobs, coverage)
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Simulate definitions with a usual node.")
+    parser = argparse.ArgumentParser(description="Simulate definitions that have a node.")
     parser.add_argument("--seeds", type=int, default=100, help="how many runs")
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     options = parser.parse_args()

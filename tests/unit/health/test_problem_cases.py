@@ -80,7 +80,7 @@ BATCH = {
 }
 NO_GPU = node("a", cards=())
 ALONE = dict.fromkeys(node("b"))
-FINDING = HealthFinding("moved", NOW - MINUTE, "it has moved", keys.job("earlier"))
+FINDING = HealthFinding("unprocessed", NOW - MINUTE, "it has passed records", keys.job("earlier"))
 
 
 def usual(record=ON_A, of=SCHEDULE, **changes):
@@ -542,7 +542,6 @@ def test_when_skipped_days_are_news(record, health, recovers, is_news):
     "a problem": (SCHEDULE, STUCK, True),
     "an open break": (SCHEDULE, HealthRecord(announced={"a": told(), "b": told("ended")}), True),
     "a separate failure": (SCHEDULE, replace(BY_HAND, problem=None), True),
-    "a move": (SCHEDULE, HealthRecord(move=FINDING), True),
     "unprocessed records": (TRIGGER, HealthRecord(records=FINDING), True),
     "a skipped day": (SCHEDULE, HealthRecord(skipped=SKIPPED), True),
     "a watched job": (X, WELL, True),
@@ -563,8 +562,9 @@ def session(state, for_ms):
 
 NO_GPUS = NO_GPU | node("b", cards=())
 ON_A_ONLY = {"placement": Placement(node="a")}
-BUSY = ("stuck", Says("for its usual node a; make room there"))
+BUSY = ("stuck", Says("its node a is busy. To move it"))
 AWAY_LONG = ("stuck", Says("for node a, which is away"))
+ASLEEP_LONG = ("stuck", Says("waited 1d, because its node a is away"))
 OVERDUE = ("overdue", Says("warn_after"))
 
 
@@ -594,7 +594,7 @@ OVERDUE = ("overdue", Says("warn_after"))
     "a batch": ([waiting(**BATCH), usual(HELD, TRIGGER)], None),
     "a worker may sleep": ([waiting(**FIRED), PATIENT, asleep()], None),
     "but not for a day": (
-        [waiting(DAY, **FIRED), PATIENT, asleep(wait_ms=7 * DAY), session("lost", DAY)], AWAY_LONG
+        [waiting(DAY, **FIRED), PATIENT, asleep(wait_ms=7 * DAY), session("lost", DAY)], ASLEEP_LONG
     ),
     "a worker has just returned": (
         [waiting(HOUR, **FIRED), PATIENT, asleep(), session("up", 10 * MINUTE - 1)], None
@@ -604,7 +604,7 @@ OVERDUE = ("overdue", Says("warn_after"))
     ),
     "a call's node is away": (
         [waiting(**CALL), usual(HELD, APP), session("lost", MINUTE)],
-        ("stuck", Says("let that node take work again")),
+        ("stuck", Says("waited 10m, because its node a is away")),
     ),
     "overdue": ([waiting(HOUR, warn_after_ms=HOUR)], OVERDUE),
     "not yet": ([waiting(HOUR - 1, warn_after_ms=HOUR)], None),
@@ -743,24 +743,12 @@ def assessed(subject, parts):
     )
 
 
-HEARD = {"move": FINDING, "told_of_move": ("chat",)}
-LATER = replace(FINDING, at_ms=NOW)
-
-
 @cases({
-    "a new move": (SCHEDULE, [daily(), health(**HEARD), usual(move=LATER)], (LATER, ())),
-    "a known move": (
-        SCHEDULE, [daily(), health(**HEARD), usual(move=FINDING)], (FINDING, ("chat",))
-    ),
-    "a namesake's move": (SCHEDULE, [daily(created_ms=NOW), usual(move=FINDING)], None),
-    "an app's move": (APP, [usual(of=APP, move=FINDING)], (FINDING, ())),
-    "an app forgets it": (APP, [health(APP, move=replace(FINDING, at_ms=NOW - DAY))], None),
-    "but not a recovery that it owes": (APP, [health(APP, announced={"a": told()})], (None, ())),
-    "which a failure doesn't owe": (APP, [health(APP, BROKEN, announced={"a": told()})], None),
+    "it owes a recovery": (health(APP, announced={"a": told()}), True),
+    "which a failure doesn't owe": (health(APP, BROKEN, announced={"a": told()}), False),
 })  # fmt: skip
-def test_a_move_is_recorded_once(subject, parts, expected):
-    found = assessed(subject, parts)
-    assert (found and (found.move, found.told_of_move)) == expected
+def test_when_an_app_keeps_its_health_record(stored, is_kept):
+    assert bool(assessed(APP, [stored])) == is_kept
 
 
 def test_a_schedules_health_has_its_skipped_days():
@@ -800,7 +788,6 @@ def test_which_separate_failures_get_a_recovery(subject, failures, expected):
 
 CHAT = "backup/CHAT"
 TO_CHAT = hook(alert=Alert(to=("CHAT",)))
-MOVED = HealthRecord(move=FINDING)
 ONCE_BY_HAND = replace(BY_HAND, separate_count=1)
 FAILED_EVENT = HealthRecord(separate=(SeparateFailure(BROKE, "event 7-0", 1),), separate_count=1)
 
@@ -826,8 +813,6 @@ def news_in(deliveries):
     "the alert heard of it at its creation": (
         replace(TO_CHAT, created_ms=NOW - HOUR), {}, replace(BROKEN, announced={CHAT: told()}), []
     ),
-    "a move": (replace(TO_CHAT, updated_ms=FINDING.at_ms), {}, MOVED, ["moved"]),
-    "a move before the alert": (replace(TO_CHAT, updated_ms=NOW), {}, MOVED, []),
     "a skipped day": (TO_CHAT, {}, HealthRecord(skipped=SKIPPED), ["skipped"]),
     "older days go with a recovery": (
         replace(TO_CHAT, created_ms=NOW - MINUTE), {},

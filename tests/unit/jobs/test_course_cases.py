@@ -254,12 +254,8 @@ NO_START = task(2, "failed", reason="spawn", detail="no such\nfile")
     "a busy usual node": ([job("j", **FIRED), usual(HELD)], "queued"),
     "a cordoned usual node": (
         [job("j", **FIRED), usual(HELD), CORDONED],
-        "queued while its usual node a is drained or cordoned",
+        "queued while its node a is drained or cordoned",
     ),
-    "a lone node is no usual node": (
-        [job("j", **FIRED, **SIGN), usual(HELD), CORDONED, ALONE], "queued"
-    ),
-    "work that moves at once": ([job("j", **FIRED), usual(), CORDONED], "queued"),
 })  # fmt: skip
 def test_the_sentence_of_a_job(parts, sentence):
     scene = cluster(*parts)
@@ -295,7 +291,6 @@ UNWRITTEN = left("unwritten_artifacts", "skipped_links")
         [ALL_DONE, task(0, "succeeded", left=left("skipped_links", "unmatched_artifacts"))], True,
         ["skipped_links"],
     ),
-    "a move": ([job("j", move_warning="it has moved")], False, ["left_usual_node"]),
     "an attempt's notices": (
         [job("j", "succeeded", left=UNWRITTEN)], False, ["skipped_links", "unwritten_artifacts"]
     ),

@@ -173,17 +173,13 @@ def test_why_a_node_must_not_start_a_job(parts, reason):
 
 
 @cases({
-    "the first attempt": ([job("j")], "b", {"n": 1, "started_ms": NOW, "move_warning": ""}, 0),
+    "the first attempt": ([job("j")], "b", {"n": 1, "started_ms": NOW}, 0),
     "a later one": ([job("j", n=1, started_ms=5)], "b", {"n": 2, "started_ms": 5}, 0),
     "no number is used twice": ([job("j", undone_n=3)], "b", {"n": 4}, 0),
     "a key is free again": ([job("j", "waiting", **KEY)], "b", {"state": "running"}, 0),
     "a server's port": ([job("j", **server())], "b", {}, 8000),
     "a server without one": ([job("j", **server(0))], "b", {}, 9000),
-    "at home": ([job("j", **FIRED), usual()], "a", {"move_warning": ""}, 0),
-    "a move": ([job("j", **FIRED), usual(), AWAY], "b", {"move_warning": Says("was away")}, 0),
-    "an earlier move stays": (
-        [job("j", move_warning="moved", **FIRED), usual()], "a", {"move_warning": "moved"}, 0
-    ),
+    "at home": ([job("j", **FIRED), usual()], "a", {"n": 1}, 0),
 })  # fmt: skip
 def test_what_a_claim_writes(parts, on, expected, port):
     state = cluster(*parts).state

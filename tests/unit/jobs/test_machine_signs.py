@@ -4,8 +4,7 @@ import pytest
 
 from actors.core.spec.job import job_from_mapping, parse_job
 from actors.core.spec.machine_signs import sign_in, sign_of
-from actors.core.text.placement_advice import placement_advice
-from actors.model.unpinned import Unpinned
+from actors.core.text.placement_advice import node_choices
 
 COMMANDS = {
     "rsync -a --delete /srv/www/ /mnt/nas/www/": "/srv/www/",
@@ -64,6 +63,11 @@ OTHERS = [
     (BOX | {"volumes": ["cache:/data"], "command": ["ping", "localhost", "/data"]}, ""),
     (BOX | {"network": "host", "command": ["ping", "localhost"]}, "localhost"),
     ({"type": "python", "code": "pass", "args": ["/srv"]}, "/srv"),
+    ({"type": "python", "code": "open(f'/srv/{name}')"}, "/srv/{name}"),
+    ({"type": "python", "code": "Path('~/photos').expanduser()"}, "~/photos"),
+    ({"type": "python", "code": "get(url + '/data/a'), route('/home/'), f'{top}/var/a'"}, ""),
+    ({"type": "python", "code": "# see '/etc/motd'\ncache = '~/.cache/models'"}, ""),
+    ({"type": "js", "code": "// localhost\nread('/srv/a')"}, ""),
     ({"type": "js", "code": "await fetch('http://localhost/')"}, "localhost"),
 ]
 
@@ -79,6 +83,6 @@ def test_a_job_has_the_same_sign_as_written_and_as_stored(job, sign):
 
 @pytest.mark.parametrize("node", ["pc", "4090", "1e3", "null", "true"])
 def test_the_advised_pin_is_valid_yaml_for_any_name(node):
-    pin = placement_advice(Unpinned("", "schedule", node, False), "yaml").remedy.split("`")[1]
+    pin = node_choices([node], "schedule", "yaml").split("`")[1]
     text = f"name: a\ntype: command\ncmd: ls\n{pin}"
     assert parse_job(text.encode(), now_ms=0).placement.node == node

@@ -168,11 +168,11 @@ def steps_until_placed(waiting, node_name, change):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("event", ["a start", "a join", "the app spreads", "the wait ends"])
+@pytest.mark.parametrize("event", ["a start", "a join", "the app spreads"])
 def test_a_long_queue_is_placed_again_in_short_steps(event):
     scene = Scene(KEPT, *(job(f"c{n}", **CALL) for n in range(LONG_QUEUE)))
     if event != "a join":
-        scene.add(node("b") | node("a", cordoned=event == "the wait ends"))
+        scene.add(node("b"))
     waiting = queue(scene)
     while event != "a start" and waiting.revisit() == 0:
         pass
@@ -184,14 +184,12 @@ def test_a_long_queue_is_placed_again_in_short_steps(event):
         elif event == "the app spreads":
             scene.add({"usual/app/shop": UsualNode()})
             waiting.watched_changed("usual/app/shop")
-        elif event == "the wait ends":
-            scene.now_ms += limits.USUAL_NODE_WAIT_S * 1000
 
     steps = steps_until_placed(waiting, "a" if event in ("a start", "a join") else None, change)
     assert (sum(steps), max(steps)) == (LONG_QUEUE, limits.PLACED_AGAIN)
 
 
-def test_a_call_that_was_behind_a_key_at_the_join_leaves_a_removed_node():
+def test_a_call_that_was_behind_a_key_at_the_join_waits_for_a_removed_node():
     scene = Scene(KEPT, running("w", **KEY), job("x", **CALL, **KEY))
     waiting, hashed = queue(scene), hash_of(KEY["concurrency"][0])
     scene.add(node("b"))
@@ -201,7 +199,7 @@ def test_a_call_that_was_behind_a_key_at_the_join_leaves_a_removed_node():
     waiting.permit_changed(hashed, is_freed=True)
     scene.add({keys.node("a"): None})
     waiting.watched_changed(keys.node("a"))
-    assert [spec.placement.node for spec, _ in waiting.backlog.shapes()] == [None]
+    assert [spec.placement.node for spec, _ in waiting.backlog.shapes()] == ["a"]
 
 
 def test_a_freed_permit_goes_to_the_first_of_each_line():

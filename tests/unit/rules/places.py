@@ -14,7 +14,7 @@ from typing import NamedTuple
 from actors.core.cluster import session
 from actors.core.cluster.absence import obstacles
 from actors.core.deploy.progress import advance as deploy
-from actors.core.health.usual_nodes import put_usual, refreshed
+from actors.core.health.places import refresh_place
 from actors.core.health.work_index import WorkIndex
 from actors.core.job import Ending, claim
 from actors.core.job.work import is_queued, load
@@ -35,7 +35,6 @@ from tests.unit.rules.work import change, open_tasks
 MINUTE_MS, HOUR_MS = 60_000, 3_600_000
 NODES = ("n1", "cloud", "pc")
 ANY = "any node"
-REMINDER = "keeps its work"
 FUNCTION = {"name": "shop", "type": "python", "code": "def run(): ...", "function": "run"}
 # The source of the files and the client, as `starts.Site` knows them.
 SAVERS = {
@@ -51,7 +50,7 @@ SAVERS = {
     "register": ("library", "http"),
 }
 _PLACE = re.compile(
-    r"(?:on (?:its usual )?node (\w+)|on (\w+), the only node that fits"
+    r"(?:on node (\w+)|on (\w+), the only node that fits|on the (first) node that starts it"
     r"|on (any node)(?: that fits)?|in the (pool) big)(?: \((.*?)\))?"
 )
 
@@ -104,16 +103,25 @@ class Cluster(starts.Site):
     def cordon(self, name):
         self.served.do(lambda: change(self.node, keys.node(name), cordoned=True))
 
+    def uncordon(self, name):
+        self.served.do(lambda: change(self.node, keys.node(name), cordoned=False))
+
+    def remove(self, name):
+        gone = (keys.node(name), None), (keys.session(name), None)
+        self.served.do(self.node.commit, Txn((), gone))
+
     def forget_usual_nodes(self):
         """Leave the definitions without a record of their node, as an older release did."""
 
         def forget():
-            stored = self.node.state.scan("usual/")
+            stored = self.node.state.scan("place/")
             self.node.commit(Txn((), tuple((key, None) for key, _ in stored)))
 
         self.served.do(forget)
 
     def put_usual_node(self, subject, **fields):
+        """Replace the record with one of an earlier release."""
+        self.served.do(self.node.commit, Txn((), ((keys.place(subject), None),)))
         self.put(keys.usual_node(subject), UsualNode(**fields))
 
     def look(self):
@@ -121,14 +129,13 @@ class Cluster(starts.Site):
 
         def look():
             state, now_ms = self.node.state, self.node.clock.time_ms
-            record_health(self.node)  # it takes over a move before that record may go
+            record_health(self.node)
             index = WorkIndex(state)
             for key, _ in (*state.scan(keys.JOBS), *state.scan(keys.RUNS)):
                 index.read(key)
             for kind in (keys.APPS, keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES):
                 for key, _ in list(state.scan(kind)):
-                    usual = refreshed(state, key, now_ms, index.work_of(key))
-                    if txn := put_usual(state, key, usual):
+                    if txn := refresh_place(state, key, index.work_of(key), now_ms):
                         self.node.commit(txn)
             return deliver_alerts(self.node)
 
@@ -144,7 +151,7 @@ class Cluster(starts.Site):
         return [
             f"{item['name']} {item['problem']}: {item['detail']}"
             for item in items
-            if item["kind"] != "node" or item["problem"] == REMINDER
+            if item["kind"] != "node"
         ]
 
     # Saving
@@ -239,7 +246,7 @@ class Cluster(starts.Site):
         assert self.served.api(*request.split(), body).status < 300
 
     def place_told(self, step=""):
-        """Return the node that the saving has named for a job, or `ANY`, `pool` or ""."""
+        """Return the node that the saving has named for a job, or `ANY`, `first`, `pool` or ""."""
         line = re.split("(?:work|shop) runs ", self.told + " work runs ")[1].partition(". ")[0]
         for *place, steps in _PLACE.findall(line):
             if not steps or step in re.split(r",? ", steps):

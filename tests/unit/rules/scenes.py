@@ -111,14 +111,6 @@ def stored_copy_differs(desk):
     return "job create -f ../job.yaml", lambda client: client.submit(Path("../job.yaml"))
 
 
-def machine_in_script(desk):
-    desk.add_worker()
-    Path("a.sh").write_text("rsync /srv/www nas:")
-    spec = {"name": "j", "type": "command", "cmd": "./a.sh", "files": ["."], "trigger": "manual"}
-    (file := Path("job.json")).write_text(json.dumps(spec | desk.ignore))
-    return f"job create -f {file}", lambda client: client.submit(file)
-
-
 def file_times_lost(desk):
     desk.patch.setattr("actors.limits.FILE_TIMES", 0)
     Path("Makefile").touch()

@@ -140,7 +140,6 @@ ROWS = {
     ),
     "local_source_not_followed": Sent({"requirements.txt": "six @ file:///gone/six"}, PROJECT),
     "lock_not_used": Sent({PYPROJECT: ABOUT, "pdm.lock": ""}, PROJECT),
-    "machine_in_script": Scene(BOTH, has_spec=True),
     "map_sends_local_code": Elsewhere(PYTHON, "unit/python/test_handles.py"),
     "missing_output_folder": Sent(
         {".gitignore": "out", "out/a/w": ""},

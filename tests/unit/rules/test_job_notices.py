@@ -100,7 +100,6 @@ FINISHED = {
         for code in ("abandoned_children", "mixed_datasets")
     },
     "fresh_start": has_record(fresh_start=FreshStart(0, 2, "cloud", "pc", False)),
-    "left_usual_node": has_record(move_warning="the job names /srv, but ran on node cloud"),
     "moved_environment": with_sentence(
         "moved_environment", lambda text: {"left": Leftovers(warnings=(text,))}
     ),
@@ -160,7 +159,7 @@ OF_STEPS = {
     ),
     "missing_value": ({"args": ["-${inputs.n}"]}, {"inputs": {"properties": {"n": {}}}}),
 }
-OF_WHOLE_FAN_OUT = ("fresh_start", "left_usual_node", "unmatched_artifacts", "unused_gpu")
+OF_WHOLE_FAN_OUT = ("fresh_start", "unmatched_artifacts", "unused_gpu")
 OWN_TESTS = ("failed_download", "missed_event")
 
 

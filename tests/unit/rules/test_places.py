@@ -1,4 +1,4 @@
-"""Adding a machine moves nothing, and saving says where work will run.
+"""Saved work runs where its saving has said, whatever happens to the nodes.
 
 The twin plays each story on a lone node, and again while a second node joins. The other oracle
 knows only what the saving has shown, which nodes may claim each job, and the alerts.
@@ -11,6 +11,7 @@ from __future__ import annotations
 import json
 import re
 from contextlib import nullcontext, suppress
+from functools import partial
 from itertools import product
 from pathlib import Path
 from typing import NamedTuple
@@ -31,6 +32,7 @@ from actors.core.text.placement_advice import spread_advice
 from actors.model import keys
 from actors.model.codec import decode
 from actors.model.job import Job
+from actors.model.resources import Resources
 from actors.model.usual_node import UsualNode
 from tests.support.crossing import covering, crossed
 from tests.support.jobctl import InProcess
@@ -43,7 +45,6 @@ from tests.unit.rules.places import (
     HOUR_MS,
     MINUTE_MS,
     NODES,
-    REMINDER,
     SAVERS,
     Cluster,
 )
@@ -58,16 +59,18 @@ DIMENSIONS = {
     "has_sign": (True, False),
     "placement": (*PLACEMENTS, "pool"),
     "saved_on": ("lone node", *NODES, "laptop"),
-    "between": ("nothing", "edit", "drain", "reboot", "absence", "upgrade"),
+    "between": ("nothing", "edit", "drain", "reboot", "upgrade"),
 }
 COMMAND = {"type": "command", "cmd": "true"}
 BACKUP = COMMAND | {"args": ["/srv/www"]}
 LARGE = {"resources": {"cpu": 32}}  # it fits only on the PC
-SCRIPT = {"type": "js", "code": "export const run = () => 1"}
+SANDBOXED = {"type": "js", "code": "export const run = () => 1"}
+SCRIPT = SANDBOXED | {"environment": {"DB": "localhost"}}
+ON_THE_HOST = ("command", "python")
 MANUAL = {"name": "work", "trigger": "manual"}
 SPREAD = {"placement": {"spread": True}}
 HOURLY = {"trigger": {"cron": "0 * * * *"}}
-MOVED = "ran on another node"
+STUCK = "is stuck"
 
 
 class Case(NamedTuple):
@@ -101,9 +104,15 @@ class Case(NamedTuple):
 
     @property
     def has_usual_node(self):
-        if self.placement != "none":
+        if self.placement != "none" or not (self.has_sign or self.type in ON_THE_HOST):
             return False
-        return self.saved_on == "lone node" or (self.has_sign and self.start != "map")
+        is_many = self.start == "map" or self.saver == "deploy"
+        return self.saved_on == "lone node" or self.has_sign or not is_many
+
+    @property
+    def needs_answer(self):
+        is_in_cluster = self.saved_on != "lone node"
+        return self.has_usual_node and self.has_sign and is_in_cluster and not self.own_node
 
     @property
     def own_node(self):
@@ -131,9 +140,9 @@ def _counts(case):
         return False  # the twin plays these
     if case.between == "upgrade" and (case.saved_on != "lone node" or case.start == "hook"):
         return False
-    if case.between in ("drain", "reboot", "absence") and not case.has_usual_node:
+    if case.between in ("drain", "reboot") and not case.has_usual_node:
         return False
-    return case.is_accepted
+    return case.is_accepted and not case.needs_answer
 
 
 def _node_and_event(case):
@@ -220,7 +229,7 @@ def _with_children(play_parent):
     def play(cluster, more):
         child = cluster.uploaded(cluster.spec(more))
         cluster.with_descendants(child | {"name": "child"}, child | {"name": "grandchild"})
-        play_parent(cluster, {})
+        play_parent(cluster, more)
         cluster.run()
         assert len(cluster.claims) >= 3
 
@@ -256,7 +265,9 @@ class Twin(NamedTuple):
     def is_possible(self):
         if self.story in STORIES_OF_APPS and self.type != "python":
             return False
-        if self.story in CHILDREN and self.story != "child of start" and self.type != "js":
+        if not self.has_sign and self.type not in ON_THE_HOST:
+            return False  # it can't see its machine, so it uses the new node
+        if self.story in CHILDREN and self.story != "child of start" and self.type != "command":
             return False  # a parent's way of starting is independent of its child's type
         if self.story == "server":
             return JOB_TYPES[starts.TYPES[self.type][1]["type"]].listens
@@ -299,10 +310,8 @@ def _seen_in(twin, cluster, *, joins):
 
 
 @pytest.mark.parametrize("twin", twins(), ids=lambda twin: "-".join(map(str, twin)))
-def test_a_second_node_changes_nothing_but_one_reminder(
-    twin, capfdbinary, caplog, tmp_path, monkeypatch
-):
-    seen, listed = {}, {}
+def test_a_second_node_changes_nothing(twin, capfdbinary, caplog, tmp_path, monkeypatch):
+    seen = {}
     for joins in (False, True):
         (project := tmp_path / str(joins) / "project").mkdir(parents=True)
         monkeypatch.chdir(project)
@@ -312,11 +321,8 @@ def test_a_second_node_changes_nothing_but_one_reminder(
             jobctl = InProcess(capfdbinary)
             cluster = Cluster(served, jobctl, caplog, type_=twin.type, saver="library")
             cluster.add_alert()
-            seen[joins], listed[joins] = _seen_in(twin, cluster, joins=joins), cluster.attention()
+            seen[joins] = _seen_in(twin, cluster, joins=joins), cluster.attention()
     assert seen[True] == seen[False]
-    (reminder,) = (item for item in listed[True] if item not in listed[False])
-    assert reminder.startswith(f"n1 {REMINDER}")
-    assert ("shop" if twin.story in STORIES_OF_APPS else "work") in reminder.partition(":")[2]
 
 
 def _topics_for(served, start):
@@ -341,13 +347,15 @@ def _happen(cluster, case):
     cluster.look()
     if case.between == "drain":
         cluster.cordon(case.place)
-    if case.between in ("reboot", "absence"):
-        if case.start in ("schedule", "backfill"):  # it goes away just before the run
-            name = "shop-work" if case.saver == "deploy" else "work"
-            cluster.node.clock.time_ms = cluster.node.state.get(keys.schedule(name)).record.next_ms
-        cluster.sleep(case.place)
     if case.between == "reboot":
-        cluster.while_waiting = lambda: cluster.wake(case.place)
+        cluster.sleep(case.place)
+
+    def end_after_two_days():
+        cluster.node.clock.time_ms += 47 * HOUR_MS
+        assert not any(cluster.claimants(*each) for each in cluster.served.do(cluster._queued))
+        cluster.uncordon(case.place) if case.between == "drain" else cluster.wake(case.place)
+
+    cluster.while_waiting = end_after_two_days
 
 
 def _play(cluster, case):
@@ -360,7 +368,7 @@ def _play(cluster, case):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", cases(), ids=lambda case: "-".join(map(str, case)))
-def test_a_definition_runs_where_its_saving_said_or_alerts(make, served, case):
+def test_a_definition_runs_where_its_saving_said(make, served, case):
     with _topics_for(served, case.start):
         cluster = make(case.saved_on, type_=case.type, saver=case.saver, start=case.start)
         cluster.between = lambda: _happen(cluster, case)
@@ -373,35 +381,15 @@ def test_a_definition_runs_where_its_saving_said_or_alerts(make, served, case):
         cluster.run = note_claimants_and_run
         _play(cluster, case)
         cluster.run()
-        alerts = [text for text in cluster.look() if MOVED in text]
     assert cluster.claims
-    _check_runs(cluster, case, offered, alerts)
-    _check_saving(cluster, case)
-
-
-def _check_saving(cluster, case):
-    if case.saved_on == "lone node":
-        assert not cluster.place_told()
+    assert cluster.place_told() == ("" if case.saved_on == "lone node" else case.place), (
+        cluster.told
+    )
+    if case.has_usual_node:
+        assert {ran.node for ran in cluster.claims} == {case.place}
+        assert ("To allow any node, add" in cluster.told) == (case.saved_on != "lone node")
     else:
-        assert cluster.place_told() == case.place, cluster.told
-        assert (
-            case.placement != "none" or "To pin it, add" in cluster.told or "[unp" in cluster.told
-        )
-    is_guess = case.has_usual_node and case.saved_on != "lone node" and not case.own_node
-    assert ("[unpinned]" in cluster.told) == is_guess, cluster.told
-
-
-def _check_runs(cluster, case, offered, alerts):
-    if not case.has_usual_node:
         assert offered[0] == {ANY: [*NODES], "pool": ["n1"]}.get(case.place, [case.place])
-    wait_ms = 10 * MINUTE_MS if case.saved_on == "lone node" else 0
-    wait_ms = 24 * HOUR_MS if case.place == "pc" else wait_ms
-    moves = case.between in ("drain", "absence") or (case.between == "reboot" and not wait_ms)
-    assert len(alerts) == moves
-    for ran in cluster.claims:
-        assert ("left_usual_node" in ran.notices) == moves
-        assert not case.has_usual_node or (ran.node != case.place) == moves
-    assert cluster.claims[0].waited_ms == (wait_ms if moves else 0)
 
 
 # -- the features that meet the usual node
@@ -421,7 +409,7 @@ def pipeline(**steps):
 @pytest.mark.slow
 def test_command_steps_stay_with_their_pipeline_where_they_fit(make):
     cluster = make("cloud")
-    steps = pipeline(restart=COMMAND, pull=BACKUP, train=COMMAND | LARGE, mail=SCRIPT)
+    steps = pipeline(restart=COMMAND, pull=BACKUP, train=COMMAND | LARGE, mail=SANDBOXED)
     cluster.told = cluster.save(steps)
     told = {step: cluster.place_told(step) for step in steps["jobs"]}
     assert told == {"restart": "cloud", "pull": "cloud", "train": "pc", "mail": ANY}
@@ -429,7 +417,6 @@ def test_command_steps_stay_with_their_pipeline_where_they_fit(make):
         nodes = start(cluster)
         assert [nodes[step] for step in ("restart", "pull", "train")] == ["cloud", "cloud", "pc"]
         assert not any(ran.notices for ran in cluster.claims)
-    assert "[unpinned]" not in cluster.told
     assert not cluster.look()
 
 
@@ -446,77 +433,84 @@ def test_saving_again_never_changes_the_node(make, edit):
     assert start(cluster, f"/{kind}/work/fire") == {"": "cloud"}
 
 
-@pytest.mark.slow
-def test_a_first_success_elsewhere_does_not_change_the_node(make):
-    cluster = make("cloud")
-    cluster.told = cluster.save({"name": "work", "trigger": "manual"} | BACKUP)
-    cluster.sleep("cloud")
-    cluster.command("", None, "POST /triggers/work/fire", {})
-    ((job_id, _),) = cluster.served.do(open_tasks, cluster.node)
-    attempt = cluster.served.do(cluster.node.start, job_id)
-    cluster.wake("cloud")
-    cluster.look()
-    cluster.served.do(cluster.node.end, attempt, Ending("succeeded", "exit", 0))
-    assert start(cluster, "/triggers/work/fire") == {"": "cloud"}
+SENT = {
+    "backup.sh": ({"cmd": "./backup.sh", "files": ["backup.sh"]}, "rsync -a /srv/www nas:"),
+    "bin/backup": ({"shell": "cd . && bin/backup -v", "files": ["."]}, "#!/bin/sh\nls /srv/www"),
+    "tools/copy.py": ({"shell": "python tools/copy.py", "files": ["tools"]}, "open('/srv/www')"),
+    "poll.py": ({"type": "python", "module": "poll.py"}, "get('http://localhost:11434')"),
+    "poll.js": ({"type": "js", "module": "poll.js"}, "fetch('http://localhost:11434')"),
+}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("saved_on", ["lone node", "pc"])
-@pytest.mark.parametrize("is_hook", [False, True])
-def test_a_path_in_a_sent_script_gets_a_warning_unless_the_work_stays(make, saved_on, is_hook):
-    cluster = make(saved_on)
-    Path("backup.sh").write_text("rsync -a /srv/www nas:")
-    job = {"name": "work", "type": "command", "cmd": "./backup.sh", "files": ["backup.sh"]}
-    spec = {"name": "work", "on": "tick", "job": job} if is_hook else job | HOURLY
-    told = [cluster.save(spec)]
-    cluster.join(cluster.node.new_id())
-    told.append(cluster.save(spec))
-    assert ["[machine_in_script]" in each for each in told] == [saved_on == "pc"] * 2
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("type_", "module"), [("js", "poll.js"), ("python", "poll.py")])
-@pytest.mark.parametrize("size_bytes", [0, 50_000])
-def test_a_script_that_is_too_large_to_keep_its_node_gets_a_warning(
-    make, type_, module, size_bytes
-):
-    cluster = make("pc")
-    Path(module).write_text(f"url = 'http://127.0.0.1/'\npadding = '{'x' * size_bytes}'\n")
-    told = cluster.save({"name": "work", "type": type_, "module": module} | HOURLY)
-    runs_on = cluster.served.api("GET", "/schedules/work").json["runs_on"]
-    assert ("[machine_in_script]" in told) == bool(size_bytes) == (not runs_on["usual_node"])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", ["job", "pipeline"])
-def test_an_older_command_that_has_succeeded_on_several_nodes_keeps_spreading(make, kind):
-    cluster = make("lone node")
-    cluster.save(pipeline(a=COMMAND) if kind == "pipeline" else {"name": "work"} | COMMAND | HOURLY)
-    cluster.forget_usual_nodes()
-    path = "/pipelines/work/trigger" if kind == "pipeline" else "/schedules/work/fire"
-    start(cluster, path)
-    cluster.node.clock.time_ms += MINUTE_MS
-    cluster.join(pc := cluster.node.new_id())
-    cluster.cordon("n1")
-    assert [*start(cluster, path).values()] == [pc]
-    cluster.look()
-    assert [*start(cluster, path).values()] == [pc]
-    assert (cluster.claims[0].waited_ms, cluster.claims[0].notices) == (0, [])
-    assert not [item for item in cluster.attention() if "work" in item]
-
-
-@pytest.mark.slow
-def test_an_older_definition_does_not_wait_for_its_worker(make):
-    cluster = make("pc")
-    cluster.save(spec := {"name": "work"} | BACKUP | HOURLY)
-    cluster.put_usual_node(keys.schedule("work"))
-    cluster.cordon("cloud")
-    assert start(cluster, "/schedules/work/fire") == {"": "pc"}
-    cluster.told = cluster.save(spec | {"args": ["/mnt"]})
+@pytest.mark.parametrize(
+    ("name", "kind", "padding"),
+    [
+        ("backup.sh", "job", 0),
+        *(
+            pytest.param(*row, marks=pytest.mark.slow)
+            for row in product(SENT, ("job", "hook", "step"), (1, 50_000))
+        ),
+    ],
+)
+def test_a_path_or_an_address_in_a_sent_script_needs_a_node(make, jobctl, name, kind, padding):
+    cluster, (keys_, text) = make("laptop"), SENT[name]
+    Path(name).parent.mkdir(exist_ok=True)
+    Path(name).write_text(f"{text}\n'{'x' * padding}'\n")
+    job = {"name": "work", "type": "command"} | keys_
+    spec = {
+        "job": job | HOURLY,
+        "hook": {"name": "work", "on": "tick", "job": job},
+        "step": pipeline(a={"type": "command"} | keys_),
+    }[kind]
+    Path("work.json").write_text(json.dumps(spec))
+    refusal = jobctl("apply", "-f", "work.json", code=76).err
+    assert re.search("work names (/srv/www|localhost), and JobD can't tell", refusal)
+    assert re.findall(r"(?m)^  To run it on (\w+), add `placement: {node: \1}`", refusal) == sorted(
+        NODES
+    )
+    assert not cluster.node.state.count("place")
+    cluster.use("pc")
+    cluster.told = cluster.save(spec)
     assert cluster.place_told() == "pc"
-    cluster.sleep("pc")
-    assert start(cluster, "/schedules/work/fire") == {"": "n1"}
-    assert cluster.claims[0].waited_ms == 0
+
+
+@pytest.mark.slow
+def test_a_stored_module_with_an_address_keeps_its_job_on_a_lone_node(make, jobctl):
+    cluster = make("lone node")
+    Path("../poll.js").write_text("export const run = () => fetch('http://localhost:11434')")
+    jobctl("module", "put", "poll.js", "-f", "../poll.js", code=0)
+    cluster.http("POST /jobs", MANUAL | {"type": "js", "module": "poll.js"})
+    cluster.join("pc")
+    assert not is_free(cluster, "job")
+
+
+@pytest.mark.slow
+def test_flags_answer_the_question_of_a_job_without_a_file(make, jobctl):
+    make("laptop")
+    create = "job", "create", "work", "--every", "1h"
+    refusal = jobctl(*create, "--", "du", "/srv", code=76).err
+    pin, *_, spread = re.findall(r"(?m)^  To .*, add `(.+)`", refusal)
+    assert "runs on node cloud" in jobctl(*create, *pin.split(), "--", "du", "/srv", code=0).err
+    jobctl("delete", "work", code=0)
+    assert "runs on any node" in jobctl(*create, *spread.split(), "--", "du", "/srv", code=0).err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", ["/apps/shop", "/apps/shop/deploy"])
+def test_an_app_with_a_path_needs_a_node_before_anything_is_stored(make, served, path):
+    cluster = make("laptop")
+    body = {"bases": [FUNCTION | {"environment": {"MEDIA": "/srv/media"}}], "functions": {"f": {}}}
+    refusal = served.api("PUT", path, body).json
+    assert (refusal["status"], refusal["nodes"]) == (409, sorted(NODES))
+    assert 'add `placement={"node": "pc"}` to `jobd.App`' in refusal["remedy"]
+    assert not cluster.node.state.count("deploy")
+    cluster.http(
+        f"PUT {path}",
+        body | ({"now": True} if "deploy" in path else {}),
+        headers={"JobD-Node": "pc"},
+    )
+    cluster.finish_deploy()
+    assert call(cluster, "f").node == "pc"
 
 
 @pytest.mark.slow
@@ -535,12 +529,10 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, 
         cluster.served.do(open_tasks, cluster.node)
         assert not [text for text in cluster.look() if "work" in text]
     (item,) = [item for item in cluster.attention() if item.startswith("work")]
-    assert "usual node pc" in item
+    assert "its node pc is away" in item
     assert "3 runs" in item
     assert "`placement: {spread: true}`" in item
     assert "3 runs" in on_terminal(jobctl, "status")
-    cluster.node.clock.time_ms += MINUTE_MS
-    assert [item for item in cluster.attention() if "19h 59m" in item]
     cluster.wake("pc")
     assert not [text for text in cluster.look() if "work" in text]
     cluster.run()
@@ -550,30 +542,24 @@ def test_status_shows_the_night_of_a_worker_and_nobody_is_alerted(make, jobctl, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["job", "pipeline"])
-@pytest.mark.parametrize("edits", ["spread", "pin", "pin, spread", "spread, undo"])
-def test_spread_ends_the_wait_for_a_worker_with_an_alert(make, kind, edits):
+@pytest.mark.parametrize(
+    ("placement", "claimants"),
+    [({"spread": True}, ["n1", "cloud"]), ({"node": "cloud"}, ["cloud"]), ({"node": "pc"}, [])],
+)
+def test_a_new_placement_holds_for_the_waiting_job_too(make, kind, placement, claimants):
     cluster = make("pc")
-    placements = {"spread": {"spread": True}, "pin": {"node": "pc"}}
 
-    def save(edit):
-        job = BACKUP | ({"placement": placements[edit]} if edit in placements else {})
-        saved = {"name": "work", "trigger": "manual"} | job
-        cluster.save(pipeline(a=job) if kind == "pipeline" else saved)
+    def save(job):
+        cluster.save(pipeline(a=job) if kind == "pipeline" else MANUAL | job)
 
-    save("")
+    save(BACKUP)
     cluster.sleep("pc")
-    path = "/pipelines/work/trigger" if kind == "pipeline" else "/triggers/work/fire"
-    cluster.http(f"POST {path}", {})
+    cluster.http(f"POST {KINDS['map' if kind == 'pipeline' else 'job'][1]}", {})
     ((job_id, _),) = cluster.served.do(open_tasks, cluster.node)
-    for edit in edits.split(", "):
-        save(edit)
-        cluster.look()
-    is_free = edits.endswith("spread")
-    assert bool(cluster.served.do(cluster.claimants, job_id)) == is_free
-    assert any("is unavailable" in item for item in cluster.attention()) != is_free
-    if is_free:
-        cluster.run()
-        assert [text for text in cluster.look() if "instead of its usual node pc" in text]
+    assert not cluster.served.do(cluster.claimants, job_id)
+    save(BACKUP | {"placement": placement})
+    cluster.look()
+    assert cluster.served.do(cluster.claimants, job_id) == claimants
 
 
 @pytest.mark.slow
@@ -589,18 +575,18 @@ def test_a_retry_or_a_resume_of_a_saved_command_stays(make, resume):
 
 
 @pytest.mark.slow
-def test_a_rerun_stays_with_the_steps_that_have_moved(make):
+def test_a_step_with_special_hardware_keeps_the_first_node_that_starts_it(make):
     cluster = make("cloud")
-    cluster.told = cluster.save(pipeline(a=COMMAND, b=BACKUP | {"needs": ["a"]}))
-    cluster.sleep("cloud")
-    endings = iter([Ending("succeeded", "exit", 0), Ending("failed", "exit", 1)])
-    cluster.end = lambda _: next(endings, Ending("succeeded", "exit", 0))
-    moved = start(cluster)
-    assert moved["a"] == moved["b"]
-    cluster.wake("cloud")
-    run = cluster.node.state.get(keys.job(cluster.ran[-1])).record.run
-    assert start(cluster, f"/runs/{run}/rerun") == {"b": moved["a"]}
-    assert start(cluster) == {"a": "cloud", "b": "cloud"}
+    cluster.told = cluster.save(pipeline(a=COMMAND, train=COMMAND | {"resources": {"cpu": 99}}))
+    assert [cluster.place_told(step) for step in ("a", "train")] == ["cloud", "first"]
+    for name in ("n1", "pc"):
+        profile = cluster.node.state.get(keys.node(name)).record.profile
+        profile = msgspec.structs.replace(profile, resources=Resources(99_000, 2**34))
+        cluster.served.do(partial(change, cluster.node, keys.node(name), profile=profile))
+    first = start(cluster)
+    cluster.http("POST /pipelines/work/trigger", {})
+    offered = [cluster.claimants(*each) for each in cluster.served.do(open_tasks, cluster.node)]
+    assert sorted(offered) == [["cloud"], [first["train"]]]
 
 
 @pytest.mark.slow
@@ -625,7 +611,6 @@ def test_one_off_work_with_a_saved_command_s_name_has_no_usual_node(make, files)
     cluster.run()
     start(cluster, f"/jobs/{cluster.ran[-1]}/retry")
     assert "n1" not in {ran.node for ran in cluster.claims}
-    assert not any("left_usual_node" in ran.notices for ran in cluster.claims)
 
 
 @pytest.mark.slow
@@ -644,7 +629,7 @@ def test_scripts_get_the_released_output(make, jobctl):
     make("pc")
     made = jobctl("job", "create", "work", "--every", "1h", "-o", "json", "--", "true", code=0)
     assert json.loads(made.text).keys() == {"id", "idempotency_key", "defined"}
-    assert "--node" in made.both
+    assert "--set placement.spread=true" in made.both
     assert "runs_on" not in jobctl("get", "schedule/work", code=0).text
 
 
@@ -676,12 +661,20 @@ KINDS = {
 
 
 def run_once(cluster, kind):
-    """Return the nodes, the longest wait, whether the last job has a warning, and the alerts."""
+    """Return the nodes that the jobs of one start have used."""
     start(cluster, KINDS[kind][1])
-    alerts = [text for text in cluster.look() if MOVED in text]
-    has_warning = "left_usual_node" in cluster.claims[-1].notices
-    waited_ms = max(ran.waited_ms for ran in cluster.claims)
-    return {ran.node for ran in cluster.claims}, waited_ms, has_warning, len(alerts)
+    return {ran.node for ran in cluster.claims}
+
+
+def queue(cluster, kind):
+    """Start the work, and return a function that lists the nodes which may claim it."""
+    cluster.http(f"POST {KINDS[kind][1]}", {})
+    return partial(cluster.claimants, *cluster.served.do(open_tasks, cluster.node)[0])
+
+
+def alerts_after(cluster, wait_ms):
+    cluster.node.clock.time_ms += wait_ms
+    return [text for text in cluster.look() if STUCK in text]
 
 
 def is_free(cluster, kind):
@@ -701,68 +694,60 @@ def restore(cluster):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.parametrize("has_fitted", [False, True])
-def test_work_that_does_not_fit_alerts_only_if_it_has_fitted(make, kind, has_fitted):
+def test_an_edit_that_no_longer_fits_chooses_anew_and_says_so(make, kind):
     cluster, (save, _) = make("lone node"), KINDS[kind]
-    save(cluster, {} if has_fitted else LARGE)
+    save(cluster, {})
     cluster.join("cloud", "pc")
-    cluster.look()
-    told = save(cluster, LARGE | {"description": "large"})
-    assert "runs on pc, the only node that fits" in told
-    assert ("doesn't fit on its usual node n1" in told) == has_fitted
-    assert run_once(cluster, kind) == ({"pc"}, 0, has_fitted, has_fitted)
-    assert run_once(cluster, kind) == ({"pc"}, 0, has_fitted, 0)
-    assert bool(cluster.attention()) == has_fitted
-    save(cluster, LARGE | {"placement": {"node": "pc"}})  # as the warning advises
-    assert run_once(cluster, kind) == ({"pc"}, 0, False, 0)
+    assert "runs on pc, the only node that fits" in save(cluster, LARGE)
+    assert run_once(cluster, kind) == {"pc"}
+    assert "runs only on node pc" in save(cluster, {})
+
+
+def _shrink(cluster, name):
+    profile = cluster.node.state.get(keys.node(name)).record.profile
+    profile = msgspec.structs.replace(profile, job_types=("wasm",))
+    cluster.served.do(lambda: change(cluster.node, keys.node(name), profile=profile))
+
+
+TROUBLES = {
+    "is drained or cordoned": Cluster.cordon,
+    "is away": Cluster.sleep,
+    "has been removed": Cluster.remove,
+    "no longer fits it": _shrink,
+}
+
+
+@pytest.mark.parametrize(
+    ("kind", "trouble"),
+    [
+        pytest.param(*row, marks=[pytest.mark.slow] * bool(number))
+        for number, row in enumerate(product(KINDS, TROUBLES))
+    ],
+)
+def test_work_never_leaves_its_node_and_alerts_after_ten_minutes(make, kind, trouble):
+    cluster, (save, _) = make("lone node"), KINDS[kind]
+    save(cluster, {})
+    cluster.join("pc")
+    TROUBLES[trouble](cluster, "n1")
+    save(cluster, {"description": "edited"})
+    claimants = queue(cluster, kind)
+    assert not alerts_after(cluster, 9 * MINUTE_MS)
+    (alert,) = alerts_after(cluster, MINUTE_MS + 1000)
+    assert f"because its node n1 {trouble}" in alert
+    assert re.search(r"To move it, add `placement.*\bpc\b", alert)
+    cluster.node.clock.time_ms += 400 * 24 * HOUR_MS
+    assert not claimants()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", KINDS)
-def test_work_waits_ten_minutes_for_its_node_and_returns(make, kind):
-    cluster = make("lone node")
-    KINDS[kind][0](cluster, {})
-    cluster.join("pc")
-    cluster.look()
-    cluster.cordon("n1")
-    assert run_once(cluster, kind) == ({"pc"}, 10 * MINUTE_MS, True, 1)
-    assert run_once(cluster, kind) == ({"pc"}, 0, True, 0)
-    cluster.served.do(lambda: change(cluster.node, keys.node("n1"), cordoned=False))
-    assert run_once(cluster, kind) == ({"n1"}, 0, False, 0)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", KINDS)
-def test_work_leaves_a_removed_node_with_one_alert(make, kind):
-    cluster = make("lone node")
-    KINDS[kind][0](cluster, {})
-    cluster.join("pc")
-    cluster.look()
-    gone = (keys.node("n1"), None), (keys.session("n1"), None)
-    cluster.http(f"POST {KINDS[kind][1]}", {})
-    cluster.served.do(open_tasks, cluster.node)
-    cluster.served.do(cluster.node.commit, Txn((), gone))
-    cluster.run()
-    assert len([text for text in cluster.look() if "had been removed" in text]) == 1
-    assert run_once(cluster, kind) == ({"pc"}, 0, False, 0)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.parametrize("past", ["nothing", "a run", "a sign", "a later cordon"])
-def test_a_cordoned_node_keeps_only_work_that_has_run_there_or_has_a_sign(make, kind, past):
-    cluster = make("lone node")
-    KINDS[kind][0](cluster, {"environment": {"DB": "localhost"}} if past == "a sign" else {})
-    if past == "a run":
-        run_once(cluster, kind)
-    if past != "a later cordon":
-        cluster.cordon("n1")
-    cluster.look()
-    cluster.join("pc")
-    cluster.cordon("n1")
-    cluster.look()
-    is_kept = past != "nothing"
-    assert run_once(cluster, kind) == ({"pc"}, 10 * MINUTE_MS if is_kept else 0, is_kept, is_kept)
+def test_an_alert_offers_no_move_without_another_node_and_a_pc_may_sleep_for_a_day(make):
+    cluster = make("cloud")
+    cluster.save(MANUAL | COMMAND | LARGE)
+    cluster.sleep("pc")
+    queue(cluster, "job")
+    assert not alerts_after(cluster, 23 * HOUR_MS)
+    (alert,) = alerts_after(cluster, HOUR_MS + 1000)
+    assert "its node pc is away. No other node could run it" in alert
 
 
 @pytest.mark.slow
@@ -770,7 +755,7 @@ def test_a_cordoned_node_keeps_only_work_that_has_run_there_or_has_a_sign(make, 
 @pytest.mark.parametrize(
     "steps", ["upgrade, join", "join, upgrade", "join, restore, upgrade, join"]
 )
-def test_an_upgrade_changes_the_place_of_nothing(make, kind, steps):
+def test_work_from_before_usual_nodes_spreads_unless_its_node_is_alone(make, kind, steps):
     cluster = make("lone node")
     KINDS[kind][0](cluster, {})
     actions = {
@@ -787,15 +772,18 @@ def test_an_upgrade_changes_the_place_of_nothing(make, kind, steps):
 @pytest.mark.slow
 def test_the_commands_of_0_8_0_keep_their_usual_node_and_its_other_steps_stay_free(make):
     cluster = make("lone node")
-    cluster.save(steps := pipeline(a=COMMAND, b=SCRIPT))
+    cluster.save(steps := pipeline(a=COMMAND, b=FUNCTION))
     cluster.put_usual_node(keys.pipeline("work"), **OF_COMMANDS)
     cluster.join("pc")
     cluster.look()
+    (item,) = cluster.attention()
+    assert "no longer fails over: since the upgrade, this work waits for its node: work." in item
+    assert "`placement: {spread: true}` to its steps" in item
     cluster.told = cluster.save(steps | {"description": "edited"})
+    assert not cluster.attention()
     assert [cluster.place_told(step) for step in "ab"] == ["n1", ANY]
     cluster.told = ""  # so each job runs away from n1 if it may
     assert start(cluster) == {"a": "n1", "b": "pc"}
-    assert "stays there: work (in part)." in cluster.attention()[0]
 
 
 def test_a_usual_node_of_0_8_0_opens():
@@ -809,11 +797,11 @@ def test_a_usual_node_of_0_8_0_opens():
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("is_saved_again", [False, True])
 def test_the_work_of_a_cluster_stays_free_through_a_restore(make, kind, is_saved_again):
-    cluster = make("cloud")
-    KINDS[kind][0](cluster, {})
+    cluster, free = make("cloud"), {"environment": {}}
+    KINDS[kind][0](cluster, free)
     restore(cluster)
     if is_saved_again:  # while the other nodes have yet to be adopted
-        KINDS[kind][0](cluster, {"description": "edited"})
+        KINDS[kind][0](cluster, free | {"description": "edited"})
     cluster.join("new")
     assert is_free(cluster, kind)
 
@@ -832,8 +820,9 @@ def test_an_app_that_has_spread_stays_spread_through_a_rollback(make, is_restore
     if is_restored:
         cluster.join("pc")
     cluster.look()
-    assert call(cluster).node == "pc"
-    assert start(cluster, "/schedules/shop-work/fire") == {"": "pc"}
+    assert is_free(cluster, "app")
+    cluster.http("POST /schedules/shop-work/fire", {})
+    assert cluster.claimants(*cluster.served.do(open_tasks, cluster.node)[0]) == ["n1", "pc"]
 
 
 @pytest.mark.slow
@@ -844,7 +833,7 @@ def test_later_functions_schedules_and_callers_stay_with_their_app(make):
     cluster.use("pc")
     nightly = FUNCTION | {"name": "shop-work", "cwd": "/srv"} | HOURLY
     told = cluster.deploy({}, nightly, new={}, train=LARGE)
-    assert "shop runs on its usual node n1 (run, new, shop-work) and on pc, the only" in told
+    assert "shop runs only on node n1 (run, new, shop-work) and on pc, the only" in told
     assert [call(cluster, name)[1:] for name in ("new", "train")] == [("n1", 0, []), ("pc", 0, [])]
     assert start(cluster, "/schedules/shop-work/fire") == {"": "n1"}
     cluster.told = cluster.save(pipeline(a={"type": "python", "deployed": "shop/new"}))
@@ -873,13 +862,10 @@ CHILD = FUNCTION | {"name": "child", "function": "part"}
 
 
 def family(cluster, *descendants, kind="job"):
-    """Start saved work, and return the claims of its last descendant and the alerts of moves."""
+    """Start saved work, and return the node of its last descendant."""
     cluster.with_descendants(*descendants)
     start(cluster, KINDS[kind][1])
-    return cluster.claims[-1][1:], len([text for text in cluster.look() if MOVED in text])
-
-
-STAYED, FREE = (("n1", 0, []), 0), (("pc", 0, []), 0)
+    return cluster.claims[-1].node
 
 
 @pytest.fixture
@@ -909,7 +895,7 @@ def test_the_line_that_spreads_work_spreads_its_children(make, kind):
 
 @pytest.mark.slow
 def test_a_child_s_own_placement_holds_for_its_children(joined):
-    assert family(joined, CHILD | {"placement": {"node": "pc"}}) == FREE
+    assert family(joined, CHILD | {"placement": {"node": "pc"}}) == "pc"
     joined.with_descendants(CHILD | {"placement": {"node": "n1"}}, CHILD)
     seen = []
     joined.before_claim = lambda: seen.append(joined.claimants(*joined._queued()[-1]))
@@ -918,29 +904,34 @@ def test_a_child_s_own_placement_holds_for_its_children(joined):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("has_fitted", [False, True])
-def test_a_child_that_does_not_fit_alerts_only_if_it_has_fitted(make, has_fitted):
-    cluster = make("lone node")
-    cluster.save(MANUAL | SCRIPT)
-    family(cluster, CHILD if has_fitted else CHILD | {"function": "other"})
-    cluster.join("pc")
-    warnings = ["left_usual_node"] * has_fitted
-    assert family(cluster, CHILD | LARGE) == (("pc", 0, warnings), has_fitted)
-    assert family(cluster, CHILD | LARGE) == (("pc", 0, warnings), 0)
-    assert family(cluster, CHILD | LARGE, CHILD | {"function": "small"}) == STAYED
+def test_a_child_that_does_not_fit_runs_elsewhere_and_its_own_child_returns(joined):
+    assert family(joined, CHILD | LARGE) == "pc"
+    assert family(joined, CHILD | LARGE, CHILD | {"function": "small"}) == "n1"
 
 
 @pytest.mark.slow
-def test_a_child_waits_ten_minutes_for_its_node_but_a_busy_node_is_no_problem(joined):
+def test_the_command_that_a_sandboxed_job_submits_stays_on_the_lone_node(make):
+    cluster = make("lone node")
+    cluster.save(MANUAL | SANDBOXED)
+    cluster.join("pc")
+    cluster.http("POST /triggers/work/fire", {})
+    (task,) = cluster.served.do(open_tasks, cluster.node)
+    parent = cluster.served.do(cluster.node.start, *task, "pc")
+    assert cluster.claimants(cluster.submit_from(parent, COMMAND | {"name": "child"})) == ["n1"]
+    assert cluster.claimants(cluster.submit_from(parent, SANDBOXED | {"name": "js"})) == [
+        "n1",
+        "pc",
+    ]
+
+
+@pytest.mark.slow
+def test_a_child_s_wait_for_a_busy_node_is_no_problem(joined):
     joined.http("POST /triggers/work/fire", {})
     parent = joined.served.do(joined.node.start, *joined.served.do(open_tasks, joined.node)[0])
     joined.submit_from(parent, CHILD | {"warn_after": "1d"})
     joined.served.do(joined.node.end, parent, Ending("succeeded", "exit", 0))
     joined.node.clock.time_ms += HOUR_MS
     assert not joined.look()
-    joined.run()
-    joined.before_claim = lambda: joined.claims and joined.cordon("n1")
-    assert family(joined, CHILD) == (("pc", 10 * MINUTE_MS, ["left_usual_node"]), 1)
 
 
 @pytest.mark.slow
@@ -974,7 +965,6 @@ def test_the_children_of_other_work_run_on_any_node(make, parent):
     cluster.save(MANUAL | BACKUP)
     cluster.deploy({})
     if "0.8.0" in parent:
-        cluster.forget_usual_nodes()
         cluster.put_usual_node(keys.trigger("work"), **OF_COMMANDS)
     if not cluster.node.workers:
         cluster.join("pc")
@@ -992,7 +982,7 @@ def test_the_children_of_other_work_run_on_any_node(make, parent):
 @pytest.mark.slow
 @pytest.mark.parametrize("request_", ["/triggers/other/fire", "/apps/shop/functions/run"])
 def test_saved_work_that_a_job_starts_runs_where_its_own_saving_said(joined, request_):
-    joined.save(MANUAL | COMMAND | {"name": "other"})
+    joined.save(MANUAL | SANDBOXED | {"name": "other"})
     joined.deploy({})
     joined.http("POST /triggers/work/fire", {})
     ((parent, _),) = joined.served.do(open_tasks, joined.node)
@@ -1019,29 +1009,7 @@ def test_the_advice_for_several_kinds_says_where_each_takes_the_setting():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", ["job", "pipeline"])
-def test_spread_ends_the_wait_for_a_cordoned_lone_node(make, kind):
-    cluster, path = make("lone node"), "/triggers/work/fire"
-    if kind == "pipeline":
-        path = "/pipelines/work/trigger"
-
-    def save(job):
-        cluster.save(pipeline(a=job) if kind == "pipeline" else MANUAL | job)
-        cluster.look()
-
-    save(SCRIPT)
-    cluster.join("pc")
-    cluster.look()
-    cluster.cordon("n1")
-    cluster.http(f"POST {path}", {})
-    ((job_id, _),) = cluster.served.do(open_tasks, cluster.node)
-    assert not cluster.served.do(cluster.claimants, job_id)
-    save(SCRIPT | SPREAD)
-    assert cluster.served.do(cluster.claimants, job_id)
-
-
-@pytest.mark.slow
-def test_one_reminder_lists_the_work_until_it_is_placed(make, jobctl):
+def test_a_cordon_names_the_work_that_is_going_to_wait(make, jobctl):
     cluster = make("lone node")
     cluster.save(MANUAL | SCRIPT)
     cluster.deploy({}, FUNCTION | {"name": "shop-work"} | HOURLY)
@@ -1049,34 +1017,20 @@ def test_one_reminder_lists_the_work_until_it_is_placed(make, jobctl):
     cluster.join("pc")
     assert "Usual node n1" in click.unstyle(on_terminal(jobctl, "get", "work"))  # before any run
     cluster.look()
-    (item,) = cluster.attention()
-    told = "stays there: shop, work. If n1 is away, drained or cordoned, calls and jobs wait 10m"
+    assert not cluster.attention()
+    told = "work waits for n1: shop, work."
     lines = '`placement={"spread": True}` to `jobd.App`, or `placement: {spread: true}`'
-    for shown in (item, *(jobctl("node", verb, "n1", code=0).err for verb in ("cordon", "drain"))):
+    for shown in (jobctl("node", verb, "n1", code=0).err for verb in ("cordon", "drain")):
         assert told in shown
         assert lines in shown
-    assert told in on_terminal(jobctl, "status")
-    assert "stays there" not in jobctl("node", "uncordon", "n1", code=0).both
-    assert "calls wait 10m" in cluster.deploy({})
-    assert "on its usual node n1" in jobctl("app", "get", "shop", code=0).text
+    assert "waits for" not in jobctl("node", "uncordon", "n1", code=0).both
+    assert "only on node n1" in jobctl("app", "get", "shop", code=0).text
     cluster.save(MANUAL | SCRIPT | SPREAD)
     cluster.deploy(SPREAD, FUNCTION | {"name": "shop-work"} | HOURLY | SPREAD)
     cluster.look()
     assert not cluster.attention()
     assert is_free(cluster, "job")
     assert is_free(cluster, "app")
-
-
-@pytest.mark.slow
-def test_the_reminder_ends_after_a_day_and_a_third_node_does_not_renew_it(make):
-    cluster = make("lone node")
-    cluster.save(MANUAL | SCRIPT)
-    cluster.join("pc")
-    cluster.look()
-    cluster.node.clock.time_ms += 24 * HOUR_MS
-    cluster.join("cloud")
-    cluster.look()
-    assert not cluster.attention()
 
 
 @pytest.mark.slow
@@ -1088,7 +1042,7 @@ def test_status_shows_calls_that_wait_for_their_node(make):
     cluster.cordon("n1")
     cluster.http("POST /apps/shop/functions/run", {})
     (item,) = (item for item in cluster.attention() if item.startswith("shop is waiting"))
-    assert "runs elsewhere in 10m" in item
+    assert "its node n1 is drained or cordoned" in item
     assert '`placement={"spread": True}`' in item
 
 
@@ -1101,10 +1055,10 @@ def test_ps_names_the_absent_node_for_which_work_waits(make, jobctl, kind, leave
     cluster.http(f"POST {KINDS[kind][1]}", {})
     cluster.served.do(open_tasks, cluster.node)
     cluster.join("pc")
-    assert "usual node n1 is" not in jobctl("ps", code=0).text
+    assert "its node n1 is" not in jobctl("ps", code=0).text
     getattr(cluster, leave)("n1")
-    assert "usual node n1" in on_terminal(jobctl, "ps")
-    assert f"usual node n1 is {state}" in jobctl("ps", code=0).text
+    assert "its node n1" in on_terminal(jobctl, "ps")
+    assert f"its node n1 is {state}" in jobctl("ps", code=0).text
 
 
 @pytest.mark.slow
@@ -1114,7 +1068,7 @@ def test_an_app_that_was_stored_without_a_deploy_shows_its_place(make, jobctl):
     assert "runs on" not in jobctl("app", "get", "shop", code=0).text
     cluster.join("pc")
     assert call(cluster).node == "n1"
-    assert "shop runs on its usual node n1" in jobctl("app", "get", "shop", code=0).text
+    assert "shop runs only on node n1" in jobctl("app", "get", "shop", code=0).text
 
 
 @pytest.mark.slow
@@ -1133,22 +1087,14 @@ def test_a_busy_node_makes_only_a_single_job_stuck(make, served, story):
             STORIES[story](cluster, {"warn_after": "1d"})  # so that a call has health too
             cluster.run()
         cluster.node.clock.time_ms += HOUR_MS
-        assert any("for its usual node" in text for text in cluster.look()) == (story == "start")
+        assert any("its node n1 is busy" in text for text in cluster.look()) == (story == "start")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("sign", [{}, {"cwd": "/srv/models"}])
-def test_saving_offers_only_nodes_that_fit_and_nothing_if_one_does(make, sign):
-    cluster = make("cloud")
-    told = cluster.save(MANUAL | COMMAND | LARGE | sign)
+def test_saving_gives_no_advice_if_only_one_node_fits(make):
+    told = make("cloud").save(MANUAL | BACKUP | LARGE)
     assert "work runs on pc, the only node that fits" in told
     assert "placement: " not in told
-    profile = cluster.node.state.get(keys.node("pc")).record.profile
-    cluster.join("server")
-    cluster.served.do(lambda: change(cluster.node, keys.node("server"), profile=profile))
-    told = cluster.save(MANUAL | COMMAND | LARGE | sign | {"name": "other"})
-    assert set(re.findall(r"\{node: (\w+)", told)) == {"pc"}
-    assert ("doesn't fit on cloud" in told) == bool(sign)
 
 
 @pytest.mark.slow
@@ -1159,13 +1105,3 @@ def test_saving_says_if_a_named_volume_differs_from_node_to_node(make, saved_on)
     cluster.save(job)
     cluster.join("new")
     assert ("its volume state differs" in cluster.save(job)) == (saved_on == "cloud")
-
-
-@pytest.mark.slow
-def test_an_app_of_a_cluster_runs_anywhere_and_its_one_line_names_the_sign(make):
-    cluster = make("cloud")
-    assert cluster.deploy({"environment": {"MEDIA": "/srv/media"}}) == (
-        "shop runs on any node, although it names /srv/media. To pin it, add a setting like "
-        '`placement={"node": "cloud"}` to `jobd.App`'
-    )
-    assert is_free(cluster, "app")

@@ -22,7 +22,6 @@ from actors.core.files.holders import hold
 from actors.core.files.listing import Summary
 from actors.core.job import Ending
 from actors.core.job.files import copies
-from actors.core.job.usual_node.nodes import usual_of
 from actors.core.notice_codes import deploys, specs
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.spec.entry_parameters import extra_parameters
@@ -31,7 +30,6 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.dataset import Dataset
 from actors.model.job import Output
-from actors.model.node import NodeRecord
 from actors.model.provider import Provider, Rule
 from actors.model.token import Token
 from jobd.client.work_notices import notices_of
@@ -221,16 +219,6 @@ def dataset(digest):
         clients.served.do(node.commit, Txn((), (named,)))
 
     return put
-
-
-def second_node():
-    def join(clients):
-        records = [
-            (keys.node(name), encode(NodeRecord(name, level=SCHEMA))) for name in ("n1", "n2")
-        ]
-        clients.served.do(clients.served.node.commit, Txn((), tuple(records)))
-
-    return join
 
 
 def grant(name, before=(), has_spec=False):
@@ -466,7 +454,6 @@ ROWS = {
     "unmanaged_container": job(JOB | {"cmd": "docker", "args": ["run", "alpine"]}),
     "unnamed_compose_project": job(JOB | {"cmd": "docker", "args": ["compose", "up"]}),
     "unnamed_results": job(JOB | {"checkpoint": {"folder": True, "copy_every": "10m"}}, ALONE),
-    "unpinned": job(JOB | {"args": ["/srv/photos"]}, (*SAVED, *STEPS, "hook"), [second_node()]),
     "unread_batch": [
         case for route in (SAVE, SUBMIT, TRIGGER) for case in document(route, JOB | ORDERS)
     ],
@@ -672,14 +659,11 @@ def test_only_an_entry_with_several_parameters_is_told_of_ctx_input(code, functi
     assert bool(notice and "ctx.input" in notice.remedy) == warns
 
 
-def test_ignore_keeps_a_cached_result_and_a_usual_node(clients):
+def test_ignore_keeps_a_cached_result(clients):
     node, ignore = clients.served.node, {"ignore": ["unused_gpu"]}
     saved = MANUAL | {"args": ["/srv/photos"], "cache": {"ttl": "1h", "version": 1}}
-    second_node()(clients)
     clients.api("PUT /definitions/a", saved)
     clients.served.do(node.run, clients.api("POST /triggers/a/fire", {})["id"])
-    usual = usual_of(node.state, keys.trigger("a"))
     clients.api("PUT /definitions/a", saved | ignore)
-    assert usual.node == "n1" and usual_of(node.state, keys.trigger("a")) == usual
     again = clients.api("POST /triggers/a/fire", {})["id"]
     assert clients.api(f"GET /jobs/{again}")["reason"] == "cached"
