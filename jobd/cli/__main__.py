@@ -14,9 +14,9 @@ from jobd.system.loading import permanent_imports
 with permanent_imports():
     import click
 
-    from actors.errors import InvalidSpec, JobdError, NodeNeeded
+    from actors.errors import InvalidSpec, JobdError
     from jobd.cli.base.context_name import CONTEXT
-    from jobd.cli.base.failure import CANCELLED, USAGE, UnknownName, of_error, remedy_of
+    from jobd.cli.base.failure import CANCELLED, USAGE, UnknownName, of_error, remedy_lines
     from jobd.cli.base.stdio import exit_code_of, streams
     from jobd.cli.commands import Commands, Jobctl
     from jobd.cli.completion import COMPLETE_VARIABLE
@@ -136,17 +136,14 @@ def _say_usage(error: click.ClickException, args: list[str]) -> None:
 def _say(failure: JobdError) -> None:
     """One line of cause, one of remedy; of a spec every problem with its place."""
     from jobd.cli.base.output import note, rejected_spec
-    from jobd.files.answers import Unanswered
 
     if isinstance(failure, InvalidSpec):
         failure = rejected_spec(None, failure)
     first, *more = failure.message.split("\n")  # more lines may be anybody's text, so mark them
     if failure.message:
         note(f"jobctl: {first}", *(f"  | {line}" for line in more))
-    if isinstance(failure, Unanswered | NodeNeeded):
-        note(*(f"  {line}" for line in failure.lines))
-    elif remedy := remedy_of(failure):
-        note(f"  {remedy}")
+    if lines := remedy_lines(failure):
+        note(*lines)
 
 
 if __name__ == "__main__":

@@ -109,7 +109,8 @@ def test_backups_stay_on_their_node(backups):
     assert "n1" in jobctl(backups, "get", "schedule/www").partition("usual_node")[2].splitlines()[0]
     for name in BOTH:
         assert re.search(
-            "Usual node +n1", on_terminal(backups.node, f"get {name}", NO_COLOR="1").text
+            f"Place +{name} runs only on node n1",
+            on_terminal(backups.node, f"get {name}", NO_COLOR="1").text,
         )
 
 

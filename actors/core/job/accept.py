@@ -128,7 +128,7 @@ def accept(
 
 
 def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
-    """Return a new job with its parent, its usual node and its date, if other work gives those."""
+    """Return a new job with its parent, its saved work and its date, if other work gives those."""
     if claim is not None:
         job = tied(view, job, spec, claim)
     if subject := inherited_tie(view, job, spec):

@@ -153,7 +153,7 @@ _PLACEMENT: Final = {
     "spread": Field(
         "spread",
         BOOLEAN,
-        "allow any node instead of a usual node, and prefer the nodes with more free slots",
+        "allow any node for saved work, and prefer the nodes with more free slots",
         "false",
     ),
     "pool": Field("pool", NAME, "run in this pool, on Ray or Kubernetes, instead of on a node"),

@@ -34,7 +34,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_of
+from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_lines
 from jobd.cli.base.output import (
     because,
     items_of,
@@ -305,9 +305,7 @@ def _each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> It
             if isinstance(e, InvalidSpec):
                 note_problems(document.file, (each._asdict() for each in e.problems))
             else:
-                note(f"{document.place}: {e.message}")
-                if remedy := remedy_of(e):
-                    note(f"  {remedy}")
+                note(f"{document.place}: {e.message}", *remedy_lines(e))
             codes.append(of_error(e))
         else:
             line.clear()

@@ -16,7 +16,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, Final
 
-from actors.errors import ActorUnavailable, JobdError, OutcomeUnknown, Unauthenticated
+from actors.errors import ActorUnavailable, JobdError, NodeNeeded, OutcomeUnknown, Unauthenticated
 
 CHANGE_FAILED: Final = 1
 USAGE: Final = 64
@@ -108,6 +108,14 @@ def of_error(error: JobdError) -> int:
 def is_local(error: JobdError) -> bool:
     """Return whether an error came from work on this machine, and has no exit code of its own."""
     return not (error.status or isinstance(error, Failure | ActorUnavailable | OutcomeUnknown))
+
+
+def remedy_lines(error: JobdError) -> list[str]:
+    """Return an error's remedy for the screen. A question has a line for each answer."""
+    from jobd.files.answers import Unanswered
+
+    lines = error.lines if isinstance(error, Unanswered | NodeNeeded) else [remedy_of(error)]
+    return [f"  {line}" for line in lines if line]
 
 
 def remedy_of(error: JobdError) -> str:

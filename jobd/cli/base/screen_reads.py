@@ -60,15 +60,6 @@ def hinted_id(client: Client, id_: str) -> str:
     return usable_id(client, id_) if is_watched() else id_
 
 
-def usual_node_of(client: Client, definition: str | None) -> str | None:
-    """Return the usual node of a definition such as `schedule/backup`, if it has any."""
-    if not definition:
-        return None
-    kind, _, name = definition.partition("/")
-    health = if_available(client, Ops.get_definition(name, kind=kind)).get("health") or {}
-    return health.get("usual_node")
-
-
 def last_lines(client: Client, job: dict[str, Any]) -> list[str]:
     """Return the end of the log of a job or its failed task, without colors and redrawn text."""
     read = Ops.read_logs(job["id"], task=job.get("failed_task") or 0, tail=2 * _LOG_LINES)

@@ -44,7 +44,7 @@ from jobd.cli.base.job_text import (
 from jobd.cli.base.output import because
 from jobd.cli.base.progress import node_lines
 from jobd.cli.base.resumed_job import has_checkpoint
-from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usual_node_of
+from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_keep import kept_facts
 from jobd.client.endpoints import Ops
@@ -70,7 +70,6 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
                 **_results(job, texts),
                 **_settings(job, texts),
                 **_history(job, run),
-                "Usual node": usual_node_of(session.client, job.get("definition")),
                 "Workspace": texts.get("workspace"),
                 "Checkpoint": texts["checkpoints"],
                 "Copies": texts["copies"] or _why_no_copy(job),

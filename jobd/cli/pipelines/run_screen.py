@@ -33,7 +33,7 @@ from jobd.cli.base.drawing.words import (
 from jobd.cli.base.ending import retry_line, would_fail_again
 from jobd.cli.base.job_text import other_date, starter_text
 from jobd.cli.base.output import age
-from jobd.cli.base.screen_reads import if_available, last_lines, usable_id, usual_node_of
+from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
 from jobd.cli.pipelines.run_graph import gate_note, graph_lines
 from jobd.client.endpoints import Ops
 from jobd.client.work_notices import shown_notices
@@ -128,7 +128,6 @@ def run_screen(client: Client, run: _Item) -> list[str]:
                 "Labels": value_text(run["labels"]),
                 "Started": when(run["started_at"]),
                 "Started by": starter_text(run["cause"]),
-                "Usual node": usual_node_of(client, f"pipeline/{run['pipeline']}"),
                 "Rerun of": short(run["parent_run"]),
                 "Latest rerun": f"{short(rerun['id'])} {state_label(rerun['state'])}"
                 if rerun

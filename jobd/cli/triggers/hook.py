@@ -82,7 +82,7 @@ def show(session: Session, name: str, *, form: str) -> None:
     """Show a hook."""
     body = session.client.call(Ops.get_hook(name))
     if form == "table":
-        body.pop("runs_on", None)  # its health has the usual node
+        body.pop("runs_on", None)  # its health has the node
     if is_screen(form):
         print_lines(hook_screen(body))
     else:

@@ -163,7 +163,7 @@ def show(session: Session, name: str, *, form: str) -> None:
     """Show a schedule, what it is waiting for, and the results of its recent runs."""
     body = session.client.call(Ops.get_schedule(name))
     if form == "table":
-        body.pop("runs_on", None)  # its health has the usual node
+        body.pop("runs_on", None)  # its health has the node
     if form not in ("table", "wide"):
         print_one(form, body, name=f"schedule/{name}")
         return

@@ -176,7 +176,7 @@ def _header(
         "Runs": Whole(definition["runs"]),
         "Input": value_text(definition["input"]),
         "Started by": definition["started_by"],
-        "Usual node": health.get("usual_node") or place.get("usual_node"),
+        "Place": place.get("text"),
         "Next run": joined(relative(next_at), when(next_at), by=", on "),
         "Results": " ".join(mark(result["state"]) for result in reversed(definition["results"])),
         "Defined by": _owner(definition),

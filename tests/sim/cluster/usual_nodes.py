@@ -54,7 +54,13 @@ _PLAIN = {"dump": _COMMAND, "logs": _COMMAND, "upload": _COMMAND | {"needs": ["d
 _LONE = ("schedule/certbot", "schedule/shards", "pipeline/dumps", "app/blog")
 _SUBJECTS = ("schedule/www", "pipeline/db", *_LONE)
 # The simulated nodes run only commands, so the calls of the app are commands with its label.
-_CALL = JobSpec(name="thumbnail", type="command", argv=("300:0",), labels={APP: "blog"})
+_CALL = JobSpec(
+    name="thumbnail",
+    type="command",
+    argv=("300:0",),
+    labels={APP: "blog"},
+    backend={"function": "f"},
+)
 _WAIT_S = 6
 
 

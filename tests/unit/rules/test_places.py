@@ -478,7 +478,7 @@ def test_a_path_or_an_address_in_a_sent_script_needs_a_node(make, jobctl, name, 
 def test_a_stored_module_with_an_address_keeps_its_job_on_a_lone_node(make, jobctl):
     cluster = make("lone node")
     Path("../poll.js").write_text("export const run = () => fetch('http://localhost:11434')")
-    jobctl("module", "put", "poll.js", "-f", "../poll.js", code=0)
+    jobctl("module", "put", "../poll.js", code=0)
     cluster.http("POST /jobs", MANUAL | {"type": "js", "module": "poll.js"})
     cluster.join("pc")
     assert not is_free(cluster, "job")
@@ -821,8 +821,8 @@ def test_an_app_that_has_spread_stays_spread_through_a_rollback(make, is_restore
         cluster.join("pc")
     cluster.look()
     assert is_free(cluster, "app")
-    cluster.http("POST /schedules/shop-work/fire", {})
-    assert cluster.claimants(*cluster.served.do(open_tasks, cluster.node)[0]) == ["n1", "pc"]
+    if not is_restored:  # or else only one node has fitted the schedule's own code
+        assert start(cluster, "/schedules/shop-work/fire") == {"": "pc"}
 
 
 @pytest.mark.slow
@@ -1015,7 +1015,9 @@ def test_a_cordon_names_the_work_that_is_going_to_wait(make, jobctl):
     cluster.deploy({}, FUNCTION | {"name": "shop-work"} | HOURLY)
     cluster.save(MANUAL | SCRIPT | LARGE | {"name": "large"})
     cluster.join("pc")
-    assert "Usual node n1" in click.unstyle(on_terminal(jobctl, "get", "work"))  # before any run
+    assert "work runs only on node n1" in click.unstyle(
+        on_terminal(jobctl, "get", "work")
+    )  # before any run
     cluster.look()
     assert not cluster.attention()
     told = "work waits for n1: shop, work."
@@ -1098,10 +1100,8 @@ def test_saving_gives_no_advice_if_only_one_node_fits(make):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("saved_on", ["lone node", "cloud"])
-def test_saving_says_if_a_named_volume_differs_from_node_to_node(make, saved_on):
-    cluster = make(saved_on)
+def test_saving_says_if_a_named_volume_differs_from_node_to_node(make):
+    cluster = make("cloud")
     job = MANUAL | {"type": "container", "image": "alpine", "volumes": ["state:/data"]}
-    cluster.save(job)
-    cluster.join("new")
-    assert ("its volume state differs" in cluster.save(job)) == (saved_on == "cloud")
+    assert "runs only on node cloud" in cluster.save(job)
+    assert "its volume state differs" in cluster.save(job | SPREAD)

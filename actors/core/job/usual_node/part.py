@@ -51,13 +51,15 @@ class Part:
     @cached_property
     def sign(self) -> str:
         """The first path or address of its machine that the part names, or ""."""
+        if not self.type:
+            return ""
         is_server = self.is_server or (isinstance(self.work, JobSpec) and bool(self.work.server))
         return sign_in(self._written, is_server=is_server) or self.script_sign
 
     @property
     def sees_machine(self) -> bool:
         """Whether the part could do something else on another node."""
-        return bool(self.sign) or not is_enclosed(self._written)
+        return bool(self.sign) or (bool(self.type) and not is_enclosed(self._written))
 
     @property
     def is_special(self) -> bool:
