@@ -7,7 +7,7 @@ from typing import NamedTuple
 from actors import limits
 from actors.core.cluster.adoption import is_member
 from actors.core.cluster.node_names import name_of
-from actors.core.job.usual_node.nodes import AWAY, absence_of, all_nodes, may_sleep, misfit_of
+from actors.core.job.usual_node.nodes import AWAY, absence_of, may_sleep, misfit_of, other_nodes
 from actors.core.job.usual_node.ties import Tie, tie_of
 from actors.core.job.usual_node.waits import wait_of
 from actors.core.job.waiting.permits import first_full
@@ -28,19 +28,13 @@ class NodeWait(NamedTuple):
     tie: Tie
     trouble: str
 
-    def others(self, view: View) -> list[str]:
-        """Return the other nodes that could run the job, those that take work first."""
-        fitting = (n for n in all_nodes(view) if not misfit_of(view, n, self.work.spec))
-        others = (node for node in fitting if node != self.tie.node)
-        return sorted(others, key=lambda node: bool(absence_of(view, node)))
-
     def cause(self, view: View) -> str:
         """Say what keeps the job from starting."""
         return f"its node {name_of(view, self.tie.node)} {self.trouble or 'is busy'}"
 
     def remedy(self, view: View) -> str:
         """Offer a move, but only if another node fits."""
-        if not (others := self.others(view)):
+        if not (others := other_nodes(view, self.tie.node, self.work.spec)):
             return "No other node could run it"
         subject, part = self.tie.subject, self.tie.part
         kind = "step" if part.is_step and part.is_special else keys.kind(subject)
@@ -65,7 +59,7 @@ def long_wait(view: View, wait: NodeWait, now_ms: int) -> HealthFinding | None:
     """Return a problem if a wait has lasted long enough for an alert."""
     work, node, part = wait.work, wait.tie.node, wait.tie.part
     is_queue_normal = part.is_many or part.is_consumer
-    if not wait.trouble and (is_queue_normal or not wait.others(view)):
+    if not wait.trouble and (is_queue_normal or not other_nodes(view, node, work.spec)):
         return None
     since_ms, limit_ms = waits_since_ms(work.record, work.job), limits.USUAL_NODE_WAIT_S * 1000
     if may_sleep(view, node) and (session := view.get(keys.session(node))):

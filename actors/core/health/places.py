@@ -8,6 +8,7 @@ from actors.core.cluster.adoption import is_member
 from actors.core.health.subjects import DEFINED_KINDS
 from actors.core.health.work_index import SubjectWork
 from actors.core.job.usual_node.nodes import current, work_node
+from actors.core.places.parts import own_parts
 from actors.core.places.records import put_place
 from actors.core.places.upgrade import upgraded
 from actors.core.store.level import has_new_defaults
@@ -28,7 +29,8 @@ def refresh_place(view: View, subject: str, work: SubjectWork, now_ms: int) -> T
         by_mark = {mark: _renamed(view, node) for mark, node in place.by_mark.items()}
         return put_place(view, subject, place.with_nodes(by_mark))
     elif has_new_defaults(view):
-        txn = put_place(view, subject, upgraded(view, subject, now_ms))
+        has_work = subject.startswith(keys.APPS) or own_parts(view, subject)
+        txn = put_place(view, subject, upgraded(view, subject, now_ms) if has_work else None)
     else:
         return None
     return txn and with_checks(txn, [as_read(view, subject)])

@@ -31,12 +31,14 @@ def record_saved(
 
     Raises NodeNeeded.
     """
+    if not (parts := own_parts(after, subject)):
+        return None
     old = next(filter(before.get, namesakes), "")
     template = template_of(after, subject)
     app = app_key_of(template) if template else ""
     # A new class or schedule of an app goes with that app.
     earlier = place_of(before, old) if old else replace(place_of(before, app), groups=())
-    chosen = _chosen(before, own_parts(after, subject), saver, old, earlier)
+    chosen = _chosen(before, parts, saver, old, earlier)
     _ask(before, subject, chosen.doubt, syntax_of(after, subject))
     return put_place(before, subject, chosen.place)
 

@@ -17,7 +17,7 @@ from actors.core.job.files.file_sets import holders_for
 from actors.core.job.files.moves import can_send
 from actors.core.job.files.workspace import awaited_run, unfinished_runs, workspace_of
 from actors.core.job.stopping.displace import MACHINE_OWNER
-from actors.core.job.usual_node.nodes import absence_of, all_nodes
+from actors.core.job.usual_node.nodes import absence_of, other_nodes
 from actors.core.job.usual_node.waits import usual_wait
 from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work
@@ -121,7 +121,7 @@ def _with_usual_node(
 ) -> list[dict[str, Any]]:
     """Replace the reasons that speak of all nodes, of which only one may run the job."""
     others = _without(reasons, "no_room", "no_node", "node_away")
-    if others == reasons or all_nodes(view) == [bound.node]:
+    if others == reasons or not other_nodes(view, bound.node, work.spec):
         return reasons
     text = f"waiting for its node {name_of(view, bound.node)}"
     if absence := absence_of(view, bound.node):

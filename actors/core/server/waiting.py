@@ -8,6 +8,7 @@ from actors.core.cluster.availability import is_up
 from actors.core.cluster.gpu_pause import paused_until_ms
 from actors.core.cluster.node_names import name_of
 from actors.core.job.stopping.failure_text import failure_text
+from actors.core.job.usual_node.nodes import absence_of
 from actors.core.server.chance import NO_CHANCE
 from actors.core.server.status import Server, node_of, state_of
 from actors.core.spec.job_types.python import is_warm_class
@@ -19,7 +20,14 @@ _NEEDS_A_PERSON: Final = frozenset(("executor", "no_node", "files"))
 _EXECUTOR_DUE_MS: Final = 15_000  # a node that has just started may not have reached its engine yet
 _NODES_TOLD: Final = 3
 # Any other reason may name other jobs or a command, so its own sentence is only in the detail.
-_PUBLIC: Final = _NEEDS_A_PERSON | {"no_room", "node_away", "queue", "starting", "engine"}
+_PUBLIC: Final = _NEEDS_A_PERSON | {
+    "no_room",
+    "node_away",
+    "usual_node",
+    "queue",
+    "starting",
+    "engine",
+}
 _INSTEAD: Final = {
     "concurrency": "it is waiting for another job to finish, or for a rate limit",
     "disk_full": "the disk of its node is full",
@@ -73,7 +81,8 @@ def hopeless(view: View, server: Server, why: Explanation, now_ms: int) -> Refus
         return None
     for reason in why["reasons"]:
         is_away = reason["code"] == "node_away" and not any(is_up(view, n) for n in reason["nodes"])
-        if is_away or reason["code"] in _NEEDS_A_PERSON:
+        is_absent = reason["code"] == "usual_node" and absence_of(view, reason["node"])
+        if is_away or is_absent or reason["code"] in _NEEDS_A_PERSON:
             return Refusal(f"{cannot}: {reason['message']}", _of_nodes(why), _ask(server))
     able = [n for n in why.get("nodes", ()) if not any(r["permanent"] for r in n["reasons"])]
     return _paused(view, server, able, now_ms) or _occupied(view, server, able, why)

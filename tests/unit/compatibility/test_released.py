@@ -26,6 +26,8 @@ REMOVED: dict[Fact, str] = {
     ("jobctl schedule", "put"): "schedule put",
     ("jobctl schedule", "run"): "schedule run",
     ("jobctl trigger", "put"): "trigger put",
+    ("schema Place", "unpinned:Unpinned"): "unpinned",
+    ("schema Place", "unpinned:null"): "unpinned",
 }
 
 

@@ -45,4 +45,4 @@ def test_a_deploy_of_schema_9_opens():
     shop.begin("v1")
     deploy = shop.get(keys.deploy("shop"))
     old_fields = msgspec.to_builtins(deploy)[: Deploy.__struct_fields__.index("missing_imports")]
-    assert msgspec.convert(old_fields, Deploy) == deploy
+    assert msgspec.convert(old_fields, Deploy) == msgspec.structs.replace(deploy, saver=None)

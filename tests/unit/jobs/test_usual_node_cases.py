@@ -22,7 +22,7 @@ from actors.core.places.records import record_deployed, record_saved
 from actors.core.places.saver import saver_on
 from actors.core.places.syntax import syntax_of
 from actors.core.places.where import places_of
-from actors.core.store.txn import Txn
+from actors.core.store.txn import Committed, Txn
 from actors.errors import NodeNeeded
 from actors.model import keys
 from actors.model.app import App, AppCall, AppCode, Function
@@ -304,6 +304,17 @@ def test_the_first_claim_chooses_the_node_of_a_part_and_of_later_steps():
         apply(scene, Txn(*change))
     assert where(scene, PIPELINE) == ["b", "a"]
     assert tie(scene, **STEP | {"step": "new"}).node == "b"
+
+
+def test_steps_that_fit_nowhere_yet_stay_together_even_if_two_nodes_claim_them_at_once():
+    large = {"resources": {"cpu": 8}}
+    big = [node(name, profile=NodeProfile(2, Resources(8000), ("command",))) for name in "ab"]
+    scene = save((pipeline(load=large, sum=large), AT_A), run(), *big)
+    ties = [tie(scene, **STEP | {"step": step}) for step in ("load", "sum")]
+    first, late = (Txn(*settled_by(scene.state, *each)) for each in zip(ties, "ba", strict=True))
+    assert isinstance(scene.state.apply(first), Committed)
+    assert not isinstance(scene.state.apply(late), Committed)
+    assert where(scene, PIPELINE) == ["b", "b"]
 
 
 def usual(of=SCHEDULE, **fields):

@@ -13,7 +13,7 @@ from actors.model.usual_node import UsualNode
 def node_of_part(view: View, subject: str, part: Part) -> WorkNode:
     """Return where a part of a definition or an app runs, unless it has a placement."""
     if entry := view.get(keys.place(subject)):
-        return entry.record.node_of(part.mark) or _of_unknown_part(view, entry.record, part)
+        return _of_saved_part(view, entry.record, part)
     earlier = view.get(keys.usual_node(subject))
     return _of_earlier_release(view, earlier.record, part) if earlier else ANY_NODE
 
@@ -24,6 +24,13 @@ def holds_all(view: View, subject: str) -> bool:
         return entry.record.holds_all
     earlier = view.get(keys.usual_node(subject))
     return earlier is not None and earlier.record.holds_all
+
+
+def _of_saved_part(view: View, place: SavedPlace, part: Part) -> WorkNode:
+    """An ordinary step that has yet to get its node joins the other steps as soon as it fits."""
+    node = place.node_of(part.mark) or _of_unknown_part(view, place, part)
+    joins = node.is_open and place.main.id and not part.is_special
+    return place.main if joins and part.fits(view, current(view, place.main)) else node
 
 
 def _of_unknown_part(view: View, place: SavedPlace, part: Part) -> WorkNode:

@@ -40,6 +40,12 @@ def misfit_of(view: View, node: str, spec: JobSpec) -> str:
     return next((reason.message for reason in reasons if reason.code != "cordoned"), "")
 
 
+def other_nodes(view: View, node: str, spec: JobSpec) -> list[str]:
+    """Return the other nodes that could run a job, those that take work first."""
+    others = (each for each in all_nodes(view) if each != node and not misfit_of(view, each, spec))
+    return sorted(others, key=lambda each: bool(absence_of(view, each)))
+
+
 def absence_of(view: View, node: str) -> str:
     """Return why a node takes no work, such as `is away`, or "" if it takes work."""
     if not is_member(view, node):

@@ -33,7 +33,7 @@ def wait_of(view: View, work: Work, tie: Tie, now_ms: int) -> Bound | None:
 def settled_by(view: View, tie: Tie, node: str) -> Change:
     """Return the change by which the first node that starts open work becomes its node."""
     key = keys.place(tie.subject)
-    entry = None if tie.node else view.get(key)
+    entry = view.get(key)
     if entry is None or entry.record.node_of(tie.part.mark) != FIRST_NODE:
         return Change()
     place, chosen = entry.record, work_node(view, node)
