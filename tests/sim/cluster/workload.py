@@ -17,6 +17,7 @@ from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.errors import AskTimeout, Conflict, InFlight, JobdError, NotFound, Unavailable
 from actors.model import keys
 from actors.model.ids import make_id
+from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec, NodeLost, Placement
 from jobd.api.gateway import RequestKey
 from jobd.api.gateway.gateway import Gateway
@@ -125,9 +126,10 @@ class Clients:
         self.ask(lambda gateway: gateway.cluster.uncordon(node))
 
     def put_pipeline(self, mapping: dict[str, Any]) -> None:
-        """Put a pipeline."""
+        """Put a pipeline, from the machine of node b."""
         read = pipeline_from_mapping(mapping, now_ms=0)
-        self.ask(lambda gateway: gateway.definitions.put(DefineRequest(read.spec.name, read, "me")))
+        request = DefineRequest(read.spec.name, read, "me", saver=Saver("b", is_on_machine=True))
+        self.ask(lambda gateway: gateway.definitions.put(request))
 
     def trigger(self, name: str, begun: Callable[[str], None]) -> None:
         """Begin a run of a pipeline; `begun` gets its id."""

@@ -59,7 +59,7 @@ class Part:
     @property
     def sees_machine(self) -> bool:
         """Whether the part could do something else on another node."""
-        return bool(self.sign) or (bool(self.type) and not is_enclosed(self._written))
+        return bool(self.type) and (not is_enclosed(self._written) or bool(self.sign))
 
     @property
     def is_special(self) -> bool:
