@@ -9,12 +9,13 @@ from actors.execution.gpus import Gpus
 from actors.execution.scheduler import CardsChanged
 from actors.model import keys
 from actors.model.gpu import GpuRequest
-from actors.model.spec import NodeLost
+from actors.model.spec import Checkpoint, NodeLost
 from tests.sim.cluster.home import CARD, PC, Home
 from tests.sim.cluster.host import at
 from tests.sim.violation import need
 
 GAME = replace(CARD, state="yielding", reason="a game is using it", evicts=True)
+_RESUMABLE = {"checkpoint": Checkpoint()}
 REQUEUE = NodeLost(wait_ms=1000, then="requeue")
 
 
@@ -25,7 +26,7 @@ class Outage(Home):
         super().__init__(wait_ms)
         self.present, self._restarts = (CARD,), restarts
         self._measure()
-        self.id = self.running(argv=("9000000:0",), gpu=GpuRequest(), **spec)
+        self.id = self.running(argv=("9000000:0",), gpu=GpuRequest(), **(spec or _RESUMABLE))
         self.run_for(2)
         self.isolate(PC)
         self.run_for(10)

@@ -189,7 +189,8 @@ def a_drain_ends_what_runs_and_takes_nothing() -> None:
 
 def _drain(mode: DrainMode, for_ms: int, limit_s: float) -> None:
     sim = _Cluster()
-    job_id = sim.running(argv=(_LONG, "50:0"), placement=Placement(spread=True))
+    spec = {"placement": Placement(spread=True), "idempotent": mode == "finish"}
+    job_id = sim.running(argv=(_LONG, "50:0"), **spec)
     node = sim.place(job_id)
     pinned = sim.submit(placement=Placement(node=node))
     sim.until_ended(pinned, 10)

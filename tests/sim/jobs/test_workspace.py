@@ -5,13 +5,14 @@ from importlib import import_module
 import pytest
 from msgspec.structs import replace
 
-from actors.core.job.files import moves, workspace, workspace_life, workspace_turns
+from actors.core.job.files import held_runs, moves, workspace, workspace_life, workspace_turns
 from actors.core.store.txn import absent
 from actors.model import keys
 from tests.sim.jobs.workspace import Turns
 from tests.sim.violation import ViolationError
 
 claim = import_module("actors.core.job.claim")
+finish = import_module("actors.core.job.finish")
 
 
 def _no_check(*_):
@@ -34,7 +35,9 @@ def _unchecked_deletion(*asked, real=workspace_life.delete):
 BUGS = {
     "a held run gives its turn up": (claim, "awaited_run", _only_while_running, "one"),
     "accepts and claims don't check the line": (workspace_turns, "at", _no_check, "one"),
-    "a new run goes first": (workspace_turns, "_is_later", lambda *_: True, "order"),
+    "a new run goes first": (workspace_turns, "_gives_way", lambda *_: True, "order"),
+    "an interruption holds no run": (finish, "with_runs_held", lambda _, __, txn: txn, "held"),
+    "a hold doesn't check the line": (held_runs, "at", _no_check, "held"),
     "a run starts before the move": (moves, "awaited_by", lambda *_: None, "newest"),
     "an evacuation misses a run": (moves, "workspace_move", _of_any_claim, "newest"),
     "a deletion overtakes a run": (workspace_life, "delete", _unchecked_deletion, "there"),

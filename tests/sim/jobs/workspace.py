@@ -5,7 +5,9 @@ holds the list of the runs that have written to the workspace.
 
 Invariants:
 one      Once a run has started, no other run starts until it has finished.
-order    No run starts while a run that was due before it is unfinished.
+order    No run starts while a run that was due before it is unfinished, unless an interruption had
+         held that run before the new run came.
+held     No run that was queued behind an interrupted run starts before its release.
 newest   An attempt starts only with everything that earlier attempts have written.
 there    A workspace is deleted only without unfinished runs, and accepts none afterwards.
 live     Once the faults stop, every run finishes.
@@ -50,6 +52,8 @@ class Turns(Given):
         self.disks: dict[str, list[str]] = {}
         self.transfers: list[tuple[moves.Move, str, list[str]]] = []
         self.flight: list[Txn] = []
+        self.held: set[str] = set()
+        self.held_among: dict[str, int] = {}  # how many runs there were at a run's first hold
         self.waited = self.arrivals = 0
 
     def play(self, steps: int = 200) -> None:
@@ -87,7 +91,8 @@ class Turns(Given):
             placement=Placement(node=choice([None, None, node])),
             retry=Retry(max_attempts=choice([1, 2])),
             priority=choice([10, 90]),
-            **IN_WORKSPACE,
+            workspace=WorkspaceId(ID),
+            checkpoint=Checkpoint(folder=True, is_chosen=choice([False, True])),
         )
 
     def _claim(self, node: str, job_id: str = "") -> Txn | job.Wait | None:
@@ -112,7 +117,7 @@ class Turns(Given):
     def _end(self, node: str) -> Txn | None:
         outcome = self.random.choice(["succeeded", "failed", "preempted", "lost"])
         for attempt in self._attempts(node):
-            ending = job.Ending(outcome, "exit")
+            ending = job.Ending(outcome, "node_lost" if outcome == "lost" else "exit")
             return job.finish(self.state, attempt, ending, now_ms=self.now, rand=0)
         return None
 
@@ -159,8 +164,10 @@ class Turns(Given):
         return workspace_life.delete(self.state, ID, self.now)
 
     def _apply(self, txn: Txn) -> None:
+        before = self._open()
         if not isinstance(self.state.apply(txn), Committed):
             return
+        self._note_holds(txn, [job_id for job_id in before if job_id not in self._open()])
         if new := job.only_new_job(txn):
             self.due_ms[new] = self.job(new).due_ms or self.job(new).submitted_ms
         for key, _ in self.state.scan(keys.ATTEMPTS):
@@ -169,12 +176,20 @@ class Turns(Given):
                 self.started.append(job_id)
         need(workspace_of(self.state, ID) or not self._open(), "there", f"{self._open()} lost it")
 
+    def _note_holds(self, txn: Txn, ended: list[str]) -> None:
+        self.held -= {e.data["job"] for e in txn.events if e.type == "jobd:job:released"}
+        if any(e.state == "failed" and e.last[-1].outcome == "lost" for e in map(self.job, ended)):
+            self.held |= set(self._open())
+            self.held_among = dict.fromkeys(self._open(), len(self.due_ms)) | self.held_among
+
     def _check_start(self, job_id: str) -> None:
+        need(job_id not in self.held, "held", job_id)
         others = [other for other in self._open() if other != job_id]
         need(set(others).isdisjoint(self.started), "one", f"{job_id} beside {others}")
         accepted = list(self.due_ms)
         for other in others:
-            is_older = accepted.index(other) < accepted.index(job_id)
+            place = accepted.index(job_id)
+            is_older = accepted.index(other) < place < self.held_among.get(other, len(accepted))
             need(not is_older or self.due_ms[other] > self.due_ms[job_id], "order", other)
 
     def _wind_down(self) -> None:
