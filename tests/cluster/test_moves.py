@@ -156,7 +156,8 @@ def test_a_given_up_run_exits_before_the_next_run_enters_its_workspace(home, tmp
     home.rented.freeze()
     try:
         assert home.cloud.ended(first)["state"] == "failed"
-        assert home.cloud.job(second)["state"] == "pending"
+        assert home.cloud.job(second)["held"]
+        home.cloud.call("POST", f"/jobs/{second}/release")
         if restarts:
             home.rented.kill()
             home.rented.launch()

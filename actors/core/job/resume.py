@@ -28,6 +28,7 @@ from actors.core.job.files.copies import fallback, oldest_held
 from actors.core.job.files.moves import why_immovable
 from actors.core.job.files.saves import has_only_sent_files
 from actors.core.job.keeping import why_deleted
+from actors.core.job.stopping.interrupted import stop_advice
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
 from actors.core.store.txn import exists
@@ -133,7 +134,7 @@ def why_not_saved(view: View, work: Work) -> str:
     if node := has_given_up(view, work):
         return f"node {name_of(view, node)} has deleted its checkpoint to free disk space"
     if work.job.state == "running":
-        return f"it is still running, so interrupt it first with `jobctl job hold {work.job_id}`"
+        return f"it is still running, so first {stop_advice(work)}"
     return "its checkpoint is gone" if has_begun(work) else "it has never started"
 
 

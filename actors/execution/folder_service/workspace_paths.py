@@ -20,6 +20,8 @@ from actors.core.cluster.node_names import name_of
 from actors.core.disk.workspace_paths import PathDeletion, PathSize
 from actors.core.files.kept import WORKSPACE, workspace_folder
 from actors.core.job.files.workspace import find_workspace, open_attempt
+from actors.core.job.stopping.interrupted import stop_advice
+from actors.core.job.work import load_job
 from actors.errors import Busy, Conflict, JobdError, NodeUnreachable, ReadOnly
 from actors.execution.folder_service.kept import KeptFolders, Membership
 from actors.execution.folder_service.remote import JobFolders
@@ -91,10 +93,10 @@ class WorkspacePaths:
 
     async def _obstacle(self, workspace_id: str) -> JobdError | None:
         workspace = find_workspace(self._view, workspace_id).record
-        if open_attempt(self._view, workspace):
+        if open_attempt(self._view, workspace) and (run := load_job(self._view, workspace.owner)):
             return Conflict(
                 f"job {workspace.owner} is running in the workspace, so nothing was deleted",
-                remedy=f"Wait for it, or interrupt it with `jobctl job hold {workspace.owner}`.",
+                remedy=f"Wait for it, or {stop_advice(run)}.",
             )
         if await self.workspaces.may_be_in_use(workspace_id) or not self._has_session():
             return Busy(

@@ -49,7 +49,7 @@ def test_a_model_is_fine_tuned_and_then_trained_for_more_epochs(reader):
     reader.copy_example("fine-tune")
     script = reader.folder / "train.py"
     command = example(FINE_TUNE, "--gpu 1 --workspace")
-    assert command == example("README.md", "--workspace .")
+    assert command.replace(" --resumable", "") == example("README.md", "--workspace .")
 
     first = reader.run(command)
     assert "+ transformers==" in first and epochs(first) == ["1", "2", "3"]

@@ -111,9 +111,9 @@ def test_a_user_uninstalls(guest, installed):
 
 
 def test_uninstall_ends_the_jobs_and_a_new_install_runs_them_again(guest, installed):
-    job, pid = start_job(guest, "requeued")
+    job, pid = start_job(guest, "requeued", idempotent=True)
     output = guest.run("jobd uninstall")
-    assert "requeuing the running jobs (1)" in output
+    assert "Stopping the running jobs (1)" in output
     assert guest.run("find /proc -maxdepth 1 -user jobd 2>/dev/null", code=None) == ""
     guest.run(f"test ! -e {UNIT} -a ! -e {RULE} && grep '# mine' {UNIT}.saved")
 

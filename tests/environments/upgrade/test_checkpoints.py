@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from actors.model.ids import make_id
 from tests.cluster.cluster import Cluster
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.job_files.conftest import artifacts, kept_files, succeeded
@@ -64,3 +65,21 @@ def test_checkpoints_of_a_release_move_to_another_node(tmp_path):
                 assert (worker.checkpoint(job_id) / "step").read_text() == "900\n"
     finally:
         cluster.end()
+
+
+@pytest.mark.timeout(900)
+def test_a_workspaces_run_of_the_previous_release_is_not_repeated(tmp_path):
+    installation = Installation(tmp_path / "python", checkout_of("0.9.0"))
+    node = NodeProcess(tmp_path / "data")
+    node.use_python(installation.python)
+    workspace = {"id": make_id(0, 0)}
+    try:
+        node.start().call("PUT", f"/workspaces/{workspace['id']}", {"folder": "/srv/birds"})
+        training, evaluation = (node.submit(shell=e, workspace=workspace) for e in (WAITS, "true"))
+        until(lambda: node.logs(training))
+        installation.upgrade(node)
+        node.call("POST", f"/nodes/{node.job(training)['node']}/drain", {"deadline": "1ms"})
+        assert node.ended(training)["reason"] == "interrupted"
+        assert node.job(evaluation)["held"]
+    finally:
+        node.end()

@@ -169,7 +169,9 @@ def test_a_build_may_have_a_folder_of_its_own(project):
 
 @outside_ci
 def test_an_interrupted_container_continues_among_its_files(project):
-    project.start("-d", *PLAIN, "echo $JOBD_ATTEMPT >>log; test $JOBD_ATTEMPT = 2 || sleep 600")
+    project.start(
+        "-d", "--resumable", *PLAIN, "echo $JOBD_ATTEMPT >>log; test $JOBD_ATTEMPT = 2 || sleep 600"
+    )
     until(lambda: (project.on_node / "files/log").exists())
     job_id = project.job["id"]
     project.jobctl("job", "hold", job_id, code=0)

@@ -159,7 +159,7 @@ def test_a_resume_that_got_your_edit_replaces_it_without_a_warning(project):
 
 
 def test_queued_runs_get_their_own_files_and_wait_through_a_hold_and_a_crash(project, node):
-    first = project.start("cat code >>seen", "--name", "train", "--get", "seen")
+    first = project.start("cat code >>seen", "--name", "train", "--get", "seen", "--resumable")
     project.write(code="v2")
     second = project.submit("cat code >>seen", "--priority", "99")
     project.write(code="v3")
@@ -286,7 +286,7 @@ def test_a_workspace_outlasts_a_restore_that_has_never_heard_of_it(project, node
 
 
 def test_a_workspace_is_not_deleted_with_the_only_copy_of_a_jobs_artifacts(project, node):
-    held = project.start("echo night >model", "--get", "model")
+    held = project.start("echo night >model", "--get", "model", "--resumable")
     project.jobctl("job", "hold", held, code=0)
     until(lambda: node.job(held)["state"] == "pending")
     project.jobctl("cancel", held, code=0)
@@ -354,7 +354,11 @@ def test_a_deletion_never_leaves_the_workspace_or_takes_all_of_it(project, tmp_p
 
 
 def test_paths_are_deleted_under_a_held_job_but_not_under_a_running_one(project, node):
-    job_id = project.start("touch old")
+    job_id = project.start("true")
+    assert f"`jobctl cancel {job_id}`" in project.jobctl("workspace", "delete", ".", "begun").err
+    project.jobctl("job", "cancel", job_id, code=0)
+    project.run("rm begun")
+    job_id = project.start("touch old", "--resumable")
     assert f"job hold {job_id}" in project.jobctl("workspace", "delete", ".", "old").err
     assert (project.remote / "old").exists()
     project.jobctl("job", "hold", job_id, code=0)

@@ -218,15 +218,22 @@ def test_ctrl_c_without_a_terminal_cancels_an_interactive_job(node, jobctl):
     assert node.job(newest(node))["state"] == "cancelled"
 
 
-def test_an_interactive_job_is_not_requeued_when_its_node_is_drained(node, jobctl):
+@pytest.mark.parametrize(
+    ("drain", "code", "text"),
+    [
+        ({"mode": "requeue"}, 130, b"its shell was interrupted"),
+        ({"deadline": "1ms"}, 70, b"interrupted by a drain"),
+    ],
+)
+def test_an_interactive_job_ends_when_its_node_is_drained(node, jobctl, drain, code, text):
     with started(jobctl, *RUN, SLEEP) as process:
         path = f"/nodes/{node.job(newest(node))['node']}"
-        node.call("POST", f"{path}/drain", {"deadline": "1ms"})
+        node.call("POST", f"{path}/drain", drain)
         try:
-            assert process.wait(WAIT_S) == 130
+            assert process.wait(WAIT_S) == code
         finally:
             node.call("POST", f"{path}/uncordon")
-        assert b"its shell was interrupted" in process.stderr.read()
+        assert text in process.stderr.read()
 
 
 def test_a_lost_node_or_supervisor_means_exit_code_255(node, jobctl):

@@ -457,6 +457,7 @@ class WorkspaceWeek:
         commands = [[*command, mode]] if mode else [command]
         if restarts:
             commands.append(command)
+            flags = (*flags, "--resumable")
         if side:
             typed = dict.fromkeys(self._twin.doubts(), side)
             flags = (*flags, *(f"--use={side}:{path}" for path in typed))

@@ -30,6 +30,13 @@ def may_start_again(spec: JobSpec) -> bool:
     return spec.can_resume or spec.idempotent or spec.node_lost.then == "requeue" or repeats
 
 
+def stop_advice(work: Work) -> str:
+    """Return how to stop a running job. Only a job that can resume can be held."""
+    if work.spec.can_resume:
+        return f"interrupt it with `jobctl job hold {work.job_id}`"
+    return f"cancel it with `jobctl cancel {work.job_id}`"
+
+
 def is_interruption(summary: Summary) -> bool:
     """Return whether an attempt was stopped or lost through no fault of its own."""
     return cause_of(summary) in INTERRUPTIONS
