@@ -182,6 +182,24 @@ def test_a_drain_lets_a_job_finish_with_the_calls_that_it_awaits(tmp_path):
             assert node.call("GET", f"/jobs/{other}")["state"] == "pending"
 
 
+def test_a_removal_names_the_work_that_waits_for_the_node_until_it_is_moved(tmp_path):
+    with running([tmp_path / "n1"]) as cluster:
+        node, create = cluster.nodes[0], ("job", "create", "www", "--every", "24h")
+        jobctl = Jobctl(os.environ | {"JOBD_DATA": str(node.data)}, tmp_path)
+        with cluster.worker("pc"):
+            jobctl(*create, "--node", "pc", "ls /", code=0)
+            assert "runs only on node pc" in jobctl(*create, "ls /", code=0).err
+        until(lambda: [e["state"] for e in node.call("GET", "/nodes")["items"]].count("up") == 1)
+        told = "work runs only on the removed node pc: www"
+        assert told in jobctl("cluster", "remove", "pc", "--yes", code=0).err
+        node.call("POST", "/schedules/www/fire", {})
+        assert told in jobctl("status").text
+        assert "its node pc, which has been removed" in jobctl("job", "why", "www", code=0).text
+        jobctl(*create, "--node", "n1", "ls /", code=0)
+        succeeded(node, "www", 1)
+        assert told not in jobctl("status").text
+
+
 def test_a_laptop_is_asked_which_node_a_path_means(tmp_path):
     elsewhere = "from jobd.system import machine; machine._machine_id = lambda: b'laptop'"
     laptop = [sys.executable, "-c", f"{elsewhere}; from jobd.cli.__main__ import main; main()"]

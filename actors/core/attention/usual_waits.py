@@ -6,15 +6,17 @@ from typing import Final
 
 from actors import limits
 from actors.core.attention.item import Item
+from actors.core.cluster.adoption import is_member
 from actors.core.health.assess import schedule_of
 from actors.core.health.node_waits import NodeWait
+from actors.core.job.usual_node.nodes import current
 from actors.core.job.usual_node.ties import app_key_of
 from actors.core.places.parts import template_of
 from actors.core.places.syntax import syntax_of
 from actors.core.places.where import places_of
 from actors.core.store.view import View
 from actors.core.text.amounts import count, first_few
-from actors.core.text.placement_advice import NO_FAILOVER, spread_advice
+from actors.core.text.placement_advice import NO_FAILOVER, NODE_REMOVED, move_advice, spread_advice
 from actors.model import keys
 from actors.model.saved_place import SavedPlace
 
@@ -46,6 +48,22 @@ def no_failover_item(view: View, subjects: list[str]) -> Item:
     """Return the one item for the work that an earlier release would have moved."""
     detail = f"since the upgrade, this work waits for its node: {staying_text(view, subjects)}"
     return Item("definition/nodes", "nodes", NO_FAILOVER, detail, level="warning")
+
+
+def removed_homes(view: View, subject: str, place: SavedPlace) -> set[str]:
+    """Return the names of the removed nodes for which work would wait."""
+    if all(is_member(view, current(view, node)) for node, _ in place.groups if node.id):
+        return set()
+    homes = (place.home for place in places_of(view, subject))
+    return {home for home in homes if home and not is_member(view, home)}
+
+
+def removed_node_item(view: View, name: str, subjects: list[str]) -> Item:
+    """Return the one item for the work of a removed node, before any of its jobs has to wait."""
+    listed = first_few(sorted(map(keys.last, subjects)), _NAMED)
+    detail = f"this work runs only on the removed node {name}: {listed}. "
+    detail += move_advice("NAME", keys.kind(subjects[0]), syntax_of(view, subjects[0]))
+    return Item(f"definition/{name}", name, NODE_REMOVED, detail, level="warning")
 
 
 def staying_text(view: View, subjects: list[str]) -> str:

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 Syntax = Literal["yaml", "flags", "mapping", "decorator", "javascript"]
 
 NO_FAILOVER: Final = "no longer fails over"  # the problem of the one item after an upgrade
+NODE_REMOVED: Final = "waits for a removed node"
 
 _SETTINGS: Final[dict[Syntax, tuple[str, str]]] = {  # the pin, and the setting for any node
     "yaml": ("placement: {node: NAME}", "placement: {spread: true}"),

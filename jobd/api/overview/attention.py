@@ -40,7 +40,7 @@ from jobd.api.overview.unread_partitions import of_groups
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.view_builders.staying import without_failover
+from jobd.api.view_builders.staying import place_items
 from jobd.api.views.health_views import AttentionItem, AttentionList
 
 _FAILED: Final = JobList(state=["failed", "expired"])
@@ -85,7 +85,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     queued = live.of_queue(gateway, now_ms, stuck, has_disk_item=has_disk_item)
     items += [each async for each in queued if each.subject not in known]
     items += [each async for each in _of_webhooks(gateway, from_ms)]
-    items += await without_failover(view, now_ms)
+    items += await place_items(view, now_ms)
     items += await _of_usual_waits(gateway, now_ms)
     items += [each async for each in live.of_topics(gateway)]
     items += [each async for each in of_groups(gateway, now_ms)]

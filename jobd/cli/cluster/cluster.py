@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import click
 
+from actors.core.text.placement_advice import NODE_REMOVED
 from actors.errors import JobdError
 from jobd.cli.base.complete import NODE
 from jobd.cli.base.drawing import cells
@@ -13,7 +14,7 @@ from jobd.cli.base.drawing.details import facts, sections, summary, warnings
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.lists import list_lines
-from jobd.cli.base.drawing.words import count, span, state_label
+from jobd.cli.base.drawing.words import as_sentence, capitalized, count, span, state_label
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, Failure
 from jobd.cli.base.minting import mint_token
@@ -168,6 +169,8 @@ def remove(session: Session, references: tuple[str, ...], yes: bool) -> None:
                 "  Its admin token still works. To remove the node, stop it and run "
                 f"`jobctl cluster remove {reference}`.",
             )
+    for item in _lost_places(session):
+        note(as_sentence(capitalized(item["detail"])))
     if exposed := _exposed_secrets(session):
         note(
             f"A removed node had the key for these secrets: {', '.join(exposed)}",
@@ -206,6 +209,15 @@ def demote(session: Session, reference: str) -> None:
             exit_code=CONFLICT,
         )
     click.get_current_context().invoke(remove, references=(reference,))
+
+
+def _lost_places(session: Session) -> list[dict[str, Any]]:
+    """Return the items about the saved work that has lost its node."""
+    try:
+        items = session.client.call(Ops.list_attention())["items"]
+    except JobdError:  # the token may have been that of the removed node
+        return []
+    return [item for item in items if item["problem"] == NODE_REMOVED]
 
 
 def _exposed_secrets(session: Session) -> list[str]:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from actors.core.text.placement_advice import NO_FAILOVER, has_placement_advice
+from actors.core.text.placement_advice import NO_FAILOVER, NODE_REMOVED, has_placement_advice
 from actors.core.text.sizes import gib
 from actors.limits import LIST_ITEMS
 from actors.model.notice import Notice
@@ -134,7 +134,7 @@ def _attention(attention: Attention) -> list[str]:
 def _has_steps(item: _Item) -> bool:
     """Commands for a trigger's records or an upgrade, and lists of work, don't fit in a row."""
     has_commands = item["kind"] in ("trigger", "definition") and "`jobctl " in item["detail"]
-    return bool(has_commands or item["problem"] in (NO_FAILOVER, "outdated"))
+    return bool(has_commands or item["problem"] in (NO_FAILOVER, NODE_REMOVED, "outdated"))
 
 
 def _subject(item: _Item) -> str:
@@ -156,7 +156,7 @@ def _next_step(attention: Attention) -> list[str]:
     if work := work_of(first):
         steps += next_step(f"To look into {first['name']}", f"jobctl get {short(work)}")
     cut_off = [item for item in attention.items if not _has_steps(item)]
-    is_whole = first["problem"] == NO_FAILOVER and not cut_off
+    is_whole = first["problem"] in (NO_FAILOVER, NODE_REMOVED) and not cut_off
     if not (work or is_whole) or any(has_placement_advice(item["detail"]) for item in cut_off):
         steps += next_step("To see the whole messages", "jobctl status -o wide")
     return steps

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from actors.core.cluster.node_state import is_alone
 from actors.core.job.usual_node.nodes import current
 from actors.core.job.usual_node.part import Part
 from actors.core.store.view import View
@@ -36,8 +37,10 @@ def _of_saved_part(view: View, place: SavedPlace, part: Part) -> WorkNode:
 def _of_unknown_part(view: View, place: SavedPlace, part: Part) -> WorkNode:
     """No saving sees a child job, or the steps and functions of other versions."""
     belongs = place.holds_all or part.sign or (part.is_step and not part.is_many)
-    stays = belongs and part.sees_machine and part.fits(view, current(view, place.main))
-    return place.main if stays else ANY_NODE
+    if not (place.main.id and belongs and part.sees_machine):
+        return ANY_NODE
+    has_no_choice = is_alone(view) and not part.is_special  # spares each call of a map the check
+    return place.main if has_no_choice or part.fits(view, current(view, place.main)) else ANY_NODE
 
 
 def _of_earlier_release(view: View, usual: UsualNode, part: Part) -> WorkNode:
