@@ -86,6 +86,11 @@ def read_listing_chunk(call: Call, digest: str, chunk: str) -> bytes:
     return data
 
 
+def _is_fan_out(job: dict[str, Any] | None, sets: Sequence[TaskFiles]) -> bool:
+    """Artifacts may outlive their job's record."""
+    return bool(job["tasks"] > 1) if job else any(files.task for files in sets)
+
+
 def uncollected_listing(
     job_id: str, task: int, path: str | None
 ) -> Generator[Operation[Any], Any, Operation[Any] | None]:
@@ -143,8 +148,8 @@ class JobDownload:
         sets = self._sets(job, is_cut_off)
         if job and self.is_kept and not self.live:
             job = mention_later_runs(self.call, job)  # local edits count from that run's sending
-        is_fan_out = job["tasks"] > 1 if job else any(files.task for files in sets)
-        if job and is_fan_out and self.task is None:
+        has_task_folders = self.task is None and _is_fan_out(job, sets)
+        if job and has_task_folders:
             self._warn_of_deleted_files(job)
         sent, received = self._sent(job, folder), Received(folder)
         workspace_id = job["spec"].get("workspace", {}).get("id", "") if job else ""
@@ -160,7 +165,7 @@ class JobDownload:
                 self.paths,
                 job_id=self.job_id,
                 workspace_id=workspace_id,
-                inside=str(files.task) if self.task is None and is_fan_out else "",
+                inside=str(files.task) if has_task_folders else "",
                 sent=sent,
                 received=received,
                 before=before,
@@ -183,11 +188,14 @@ class JobDownload:
             is_current = before is not None or self.is_kept or self.live is not None
             whole = self._whole_paths(job)
             note_download(self.call, received, job, plans, whole, is_current=is_current)
-        unmatched = [path for path in self.paths if all(path in task.unmatched for task in done)]
+        return self._total(done)
+
+    def _total(self, tasks: Sequence[Downloaded]) -> Downloaded:
+        unmatched = [path for path in self.paths if all(path in task.unmatched for task in tasks)]
         return Downloaded(
-            sum(task.files for task in done),
-            sum(task.size_bytes for task in done),
-            sum(task.received_bytes for task in done),
+            sum(task.files for task in tasks),
+            sum(task.size_bytes for task in tasks),
+            sum(task.received_bytes for task in tasks),
             tuple(unmatched),
         )
 

@@ -30,6 +30,7 @@ from jobd.client.sent_again import (
     with_sent,
 )
 from jobd.client.spec_changes import changed
+from jobd.files.local_paths import entries_with
 from jobd.files.spec_values import read_spec_values
 
 
@@ -183,16 +184,21 @@ def project_entries(spec: dict[str, Any]) -> list[dict[str, Any]]:
         return []
     from jobd.files.projects.project import LOCK_LABEL
 
-    variables = spec["environment"]
-    files = [each for each in spec.get("files", ()) if isinstance(each, dict) and "set" in each]
+    files = entries_with("set", spec)
     at_top = [each for each in files if "target" not in each and each.get("source")]
     lock = [each for each in at_top if each["source"] == LOCK_LABEL]
-    if LOCAL_PROJECTS in variables:
-        outer = [e for e in files if e.get("target", "").startswith(f"{OUTER_PROJECTS}/")]
-        return [*at_top[:1], *outer, *lock]
-    sources = ((each, each["source"]) for each in at_top)
-    code = [e for e, path in sources if Path(path).is_absolute() and not os.path.isfile(path)]  # noqa: PTH113
-    return [*code, *lock]
+    if LOCAL_PROJECTS in spec["environment"]:
+        return [*at_top[:1], *filter(_is_outer_project, files), *lock]
+    return [*filter(_is_code_folder, at_top), *lock]
+
+
+def _is_outer_project(entry: Mapping[str, Any]) -> bool:
+    return bool(entry.get("target", "").startswith(f"{OUTER_PROJECTS}/"))
+
+
+def _is_code_folder(entry: Mapping[str, Any]) -> bool:
+    """A project's code is sent by its absolute path, which may be that of another machine."""
+    return Path(entry["source"]).is_absolute() and not os.path.isfile(entry["source"])  # noqa: PTH113
 
 
 def _without_project(spec: dict[str, Any], project: StrPath) -> dict[str, Any]:

@@ -118,7 +118,7 @@ def _fitted(first: str, parts: Sequence[str]) -> list[str]:
 
 
 def _outcome(uploads: list[_Upload], *, is_dry_run: bool) -> Iterator[str]:
-    """Say what was sent, unless the cluster had all of it."""
+    """Yield the number and the size of the sent files, unless the cluster had all those files."""
     files, size_bytes = sum(it.files for it in uploads), sum(it.size_bytes for it in uploads)
     amount = files_text(files, size_bytes)
     sent_bytes = sum(sent.sent_bytes for sent in uploads)
