@@ -15,6 +15,7 @@ LAST_BUILD: Final = "last-build"  # a file that the job supervisor touches befor
 DOCKERFILE: Final = "Dockerfile"
 DOCKERIGNORE: Final = ".dockerignore"
 OUTER_DOCKERFILE: Final = ".jobd-dockerfile"  # in a set: a Dockerfile from outside the context
+NOT_BUILT: Final = "the image can't be built"  # begins the reason for such a failure
 
 
 class BuildKeys(msgspec.Struct, frozen=True):

@@ -17,7 +17,7 @@ def with_changes(
     job: dict[str, Any], changes: LocalChanges, send: Callable[[Source], str]
 ) -> dict[str, Any]:
     """Return a job with this list of changes, in place of that of the job that it resumes."""
-    files = [entry for entry in job["files"] if not _has_changes(entry)]
+    files = [entry for entry in job.get("files") or () if not _has_changes(entry)]
     if changes == LocalChanges() and job.get("workspace"):
         return job | {"files": files}
     with tempfile.TemporaryDirectory() as folder:

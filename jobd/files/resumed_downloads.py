@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
 from actors.core.files.layout import CONTAINER_WORK
+from actors.core.files.nesting import is_inside
 from actors.core.files.patterns import Patterns
 from actors.core.files.workspace_update import LocalChanges
 from actors.model.ids import id_time_ms
@@ -18,7 +19,7 @@ from jobd.files.downloads.receipt import new_id
 from jobd.files.local_paths import entries_with
 from jobd.files.outputs import EarlierJobs
 from jobd.files.sizes import from_here
-from jobd.files.sources import Source, with_sets
+from jobd.files.sources import Source, located, with_sets
 
 _OTHER_JOBS: Final = Question(
     "you have downloaded {} from another job than the one that you resume",
@@ -42,17 +43,24 @@ def with_resumed_sets(
     sources: dict[str, Source] = {}
 
     def send_and_note(source: Source) -> str:
-        if source.build is not None:  # the job's folder has these, as a workspace would
-            downloads = earlier_downloads(source.path, earlier.artifacts_of(earlier.resumed))
-            own = frozenset(path for path, job_id in downloads.items() if shares_folder(job_id))
-            source = source._replace(build=source.build._replace(in_workspace=own))
+        if source.build is not None:  # the job's folder has these, but you may name one
+            results = earlier_downloads(source.path, earlier.artifacts_of(earlier.resumed))
+            named = {place for _, place in located(job, start.absolute())}
+            own = (path for path, job_id in results.items() if shares_folder(job_id))
+            omitted = frozenset(path for path in own if not is_inside(named, path))
+            source = source._replace(build=source.build._replace(in_workspace=omitted))
         sources[digest := send(source)] = source
         return digest
 
     sent: dict[str, Any] = with_sets(job, start, send_and_note, earlier)
-    if sources.keys().isdisjoint(entry["set"] for entry in entries_with("set", sent)):
+    # A Dockerfile usually copies its folder to the directory in which the job works.
+    build = [sent["build"]] if isinstance(sent.get("build"), dict) else []
+    all_entries = [*entries_with("set", sent), *build]
+    entries = [entry for entry in all_entries if entry["set"] in sources]
+    if not entries:
         return sent
-    downloads = {path: (file, job_id) for path, file, job_id in _downloads(sent, sources)}
+    placed = [(sources[e["set"]], "" if e in build else e.get("target", "")) for e in entries]
+    downloads = {path: (file, job_id) for path, file, job_id in _downloads(placed)}
     results = Patterns(earlier.artifacts_of(earlier.resumed) if downloads else ())
     since_ns = id_time_ms(earlier.resumed) * 10**6
     chosen = {
@@ -64,20 +72,29 @@ def with_resumed_sets(
     }
     sides = answers.settle(Path.cwd(), [_OTHER_JOBS._replace(paths=chosen)])
     mine = {chosen[file]: new_id() for file, side in sides.items() if side == "mine"}
-    changes = LocalChanges(downloads=frozenset(downloads.keys() - mine), edited_downloads=mine)
+    unchanged = frozenset(downloads.keys() - mine)
+    named = {_in_job(target, source.name) for source, target in placed if source.name}
+    own = frozenset(path for path in unchanged - named if shares_folder(downloads[path][1]))
+    changes = LocalChanges(
+        downloads=unchanged - own,
+        own_downloads=own,
+        edited_downloads=mine,
+        sets=frozenset(entry["set"] for entry in all_entries),
+    )
     return with_changes(sent, changes, send)
 
 
-def _downloads(
-    job: dict[str, Any], sources: Mapping[str, Source]
-) -> Iterator[tuple[str, Path, str]]:
+def _downloads(placed: Iterable[tuple[Source, str]]) -> Iterator[tuple[str, Path, str]]:
     """Yield each unchanged download in the sources: its path in the job, its file and its job."""
-    work = f"/{CONTAINER_WORK}"
-    for entry in entries_with("set", job):
-        if (source := sources.get(entry["set"])) is None or source.is_temporary:
+    for source, target in placed:
+        if source.is_temporary:
             continue
         folder = source.path.parent if source.name else source.path
         among = [source.path.name] if source.name else None
         for path, job_id in earlier_downloads(folder, ["."], among=among).items():
-            in_job = posixpath.join(work, entry.get("target", ""), source.name or path)
-            yield posixpath.relpath(in_job, work), folder / path, job_id
+            yield _in_job(target, source.name or path), folder / path, job_id
+
+
+def _in_job(target: str, path: str) -> str:
+    work = f"/{CONTAINER_WORK}"
+    return posixpath.relpath(posixpath.join(work, target, path), work)

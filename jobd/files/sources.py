@@ -63,6 +63,7 @@ class Source(NamedTuple):
     is_own_package: bool = False  # it goes with a function unasked, so its data stays behind
     is_addition: bool = False  # the job also gets a folder around it
     additions: tuple[str, ...] = ()  # its paths that the job gets from other sources
+    has_rest: bool = False  # its workspace has further files of it, or gets them separately
     outputs: Outputs = Outputs()
     has_only_folders: bool = False  # those of its `outputs`
     is_bookkeeping: bool = False  # the job never sees it
@@ -335,6 +336,8 @@ def select(source: Source) -> Selection:
     if source.is_own_package:
         return select_modules(source.path)
     selection = select_folder(source.path, is_addition=source.is_addition)
+    if source.additions or source.has_rest:
+        selection = selection.as_part()
     return with_linked_files(source.path, selection)
 
 

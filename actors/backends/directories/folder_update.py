@@ -1,19 +1,18 @@
-"""Bring a job's files into its lasting folder, by the rules of `core/files/workspace_update.py`.
+"""Bring a job's sent files into its lasting folder, by the rules of `job_files/updater.py`.
 
-That folder is a workspace, or the folder of a resumable job. The stamps of the arriving files are
-recorded before any file moves, so an update can be repeated after a crash, even by another job. No
-step follows a link, and only the paths that have ever been sent are looked at, however many files
-the jobs have written.
+The stamps of the arriving files are recorded before any file moves, so an update can be repeated
+after a crash, even by another job. Only the paths that have ever been sent are looked at, however
+many files the jobs have written.
 """
 
 from __future__ import annotations
 
 import os
-import tempfile
 import time
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache, partial
-from pathlib import Path, PurePosixPath
+from itertools import filterfalse
+from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
@@ -28,11 +27,11 @@ from actors.backends.job_files.sent_files import (
     commit,
     is_same,
     move_in,
-    remove_entry,
     stamp_at,
     stamp_of,
     stamps_in,
 )
+from actors.backends.job_files.updater import Updater
 from actors.backends.job_supervisor.work_files import file_clock_ns
 from actors.core.files.listing import FileEntry
 from actors.core.files.nesting import is_inside
@@ -40,9 +39,8 @@ from actors.core.files.sending import Sending
 from actors.core.files.times import SECOND_NS, in_later_second
 from actors.core.files.work_port import FILES, Check
 from actors.core.files.workspace_conflicts import late_conflict
-from actors.core.files.workspace_update import MOUNT, REPLACED, LocalChanges, replaces
-from actors.core.job.files.leftovers import unreplaced_notice
-from actors.core.job.files.workspace_notices import missing_notice, moved_notice, replaced_notice
+from actors.core.files.workspace_update import MOUNT, Downloads, LocalChanges
+from actors.core.job.files.workspace_notices import missing_notice, moved_notice
 from actors.model.notice import Notice
 from actors.model.workspace_files import AskedFile, There
 
@@ -56,12 +54,12 @@ class FolderUpdate:
         self._folder, self._top, self._before = folder, folder / FILES, before
         self._sending, self._visit, self._check = sending, sending.visit, check
         self._changes = sending.changes or LocalChanges()
+        self._is_new = not any(self._top.iterdir())  # so no job has deleted a download there
         self._received = dict(before.files)
         self._new: dict[str, Stamp] = {}
         self._unchanged: set[str] = set()  # the job's files that the folder has received already
-        self._aside: Path | None = None
-        self._replaced: list[str] = []
-        self._unreplaced: list[str] = []
+        of_image = before.image.files if before.image else {}
+        self._updater = Updater(self._top, sending.job_id, self._received, of_image, check)
         self._missing: list[str] = []
         self._seen: Collection[str] = ()  # you have downloaded the written files at these paths
         self._settle_interrupted()
@@ -84,14 +82,13 @@ class FolderUpdate:
     def run(self, arrived: Path) -> None:
         """Move files in from a directory. Raises Conflict before any change, and OSError."""
         self._new = dict(stamps_in(arrived, self._sending.version_of, self._check))
-        moving = [path for path in sorted(self._new) if self._must_move(arrived, path)]
-        moving = self._without_conflicts(moving)
+        moving = self._without_conflicts(self._moving(arrived))
         going = self._going()
         self._outdate_replaced(arrived, moving)
         begun = self._begun(moving, going)
         commit(self._folder, begun)
         for path in sorted(self._given_up):
-            self._make_room(path)
+            self._updater.make_room(path)
         for path in going:
             self._delete(path)
         folders = (path for path in moving if self._new[path] == FOLDER)
@@ -123,34 +120,21 @@ class FolderUpdate:
         for path in list(filter(partial(is_inside, tops), self._received)) if tops else ():
             del self._received[path]
 
-    def _is_as_received(self, path: str, there: Stamp) -> bool:
-        """Return whether a file has come from you or from an image, and not from a job."""
-        of_image = self._before.image.files.get(path) if self._before.image else None
-        return any(it and it[:2] == there[:2] for it in (self._received.get(path), of_image))
+    def _moving(self, arrived: Path) -> list[str]:
+        """Return the entries that must move in. Raises Conflict."""
 
-    def _must_move(self, arrived: Path, path: str) -> bool:
-        """Decide about a sent entry. An entry that stays behind counts as received at once."""
-        self._check()
-        if is_inside(self._given_up, path):
-            return True
-        new, there, received = self._new[path], stamp_at(self._top, path), self._received.get(path)
-        if new == FOLDER:
-            if there == FOLDER:
-                self._received[path] = FOLDER
-            return there != FOLDER and received != FOLDER
-        if self._visit and path in self._visit.copies:
-            return there is None or not is_same(arrived / path, self._top / path)
-        version = received.version if received else None
-        if there is None or self._is_as_received(path, there):
-            return replaces("sent", version, new.version, is_download=False)
-        is_download = path in self._changes.downloads
-        is_edit = replaces("written", version, new.version, is_download=is_download)
-        if is_edit and not is_same(arrived / path, self._top / path):
-            if not self._sending.hides_downloads:
-                return True
-            self._unreplaced.append(path)
-        self._received[path] = new
-        return False
+        def is_there(path: str) -> bool:
+            return not self._is_absent(path) and is_same(arrived / path, self._top / path)
+
+        copied = self._new.keys() & (self._visit.copies if self._visit else ())
+        copies = {path for path in copied if self._new[path] != FOLDER}
+        moving = {path for path in self._new if is_inside(self._given_up, path)}
+        others = {path: self._new[path] for path in self._new.keys() - copies - moving}
+        downloads = Downloads() if self._is_new else self._sending.downloads()
+        moving.update(
+            self._updater.moving(others, downloads, self._sending.results.covers, is_there)
+        )
+        return sorted(moving.union(filterfalse(is_there, copies)))
 
     def _without_conflicts(self, moving: Sequence[str]) -> list[str]:
         """Check the downloads that the client had to leave open. Raises Conflict."""
@@ -217,59 +201,31 @@ class FolderUpdate:
     # -- changing the files
 
     def _delete(self, path: str) -> None:
-        self._check()
-        there = stamp_at(self._top, path)
-        if there is not None and self._is_as_received(path, there):
-            remove_entry(self._top / path, is_a_folder=there == FOLDER)
-        elif path in self._changes.gone and self._received[path] != FOLDER and there != FOLDER:
-            self._make_room(path)  # your deletion wins, as your edit would
+        is_gone_file = path in self._changes.gone and self._received[path] != FOLDER
+        if is_gone_file and self._updater.is_written(path):
+            self._updater.make_room(path)  # your deletion wins, as your edit would
+        self._updater.delete(path)
         del self._received[path]
 
     def _move(self, arrived: Path, path: str) -> None:
-        self._check()
-        for above in map(str, reversed(PurePosixPath(path).parents[:-1])):
-            if stamp_at(self._top, above) != FOLDER:
-                self._make_room(above)
-        if stamp_at(self._top, path) != FOLDER or self._new[path] != FOLDER:
-            self._make_room(path)
+        self._updater.clear_way(path, self._new[path])
         move_in(arrived, self._top, path)
         if not (self._visit and path in self._visit.copies):
             self._received[path] = self._new[path]
-
-    def _make_room(self, path: str) -> None:
-        """Delete a file that was merely sent, and set aside anything else."""
-        if (there := stamp_at(self._top, path)) is None:
-            return
-        if there != FOLDER and self._is_as_received(path, there):
-            (self._top / path).unlink()
-        elif there == FOLDER and not any((self._top / path).iterdir()):
-            (self._top / path).rmdir()
-        else:
-            target = self._aside_folder() / path
-            target.parent.mkdir(parents=True, exist_ok=True)
-            (self._top / path).rename(target)
-            self._replaced.append(path)
-
-    def _aside_folder(self) -> Path:
-        if self._aside is None:
-            top = self._top / REPLACED
-            if stamp_at(self._top, REPLACED) not in (None, FOLDER):  # a link could lead anywhere
-                top.rename(top.with_name(f"{REPLACED}-{os.urandom(4).hex()}"))
-            top.mkdir(exist_ok=True)
-            self._aside = Path(tempfile.mkdtemp(prefix=f"{self._sending.job_id}-", dir=top))
-        return self._aside
 
     # -- recording
 
     def _begun(self, moving: Sequence[str], going: Sequence[str]) -> SentFiles:
         copies = self._visit.copies if self._visit else ()
         arriving = {path: [self._new[path]] for path in moving if path not in copies}
+        leaving = [p for p in going if p in self._changes.gone or not self._updater.is_written(p)]
         return replace(
             self._before,
             files=dict(self._received),
             arriving=arriving | {path: [] for path in going},
             sources="",
-            image=_uncovered(self._before.image, going),
+            image=_uncovered(self._before.image, leaving),
+            downloads=self._sending.downloads_in_image() if self._sending.is_mounted else None,
             was_isolated=self._before.was_isolated or bool(self._visit and self._visit.is_isolated),
             folders={},
         )
@@ -315,10 +271,7 @@ class FolderUpdate:
             yield from visit.notices
             if before.path not in ("", visit.path):
                 yield moved_notice(before.path, visit.path)
-        if self._aside and (unseen := [path for path in self._replaced if path not in self._seen]):
-            yield replaced_notice(unseen, f"{REPLACED}/{self._aside.name}")
-        if self._unreplaced:
-            yield unreplaced_notice(self._unreplaced)
+        yield from self._updater.notices(self._seen)
         if newly_missing := set(self._missing).difference(before.missing):
             yield missing_notice(sorted(newly_missing))
 

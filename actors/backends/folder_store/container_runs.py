@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from actors.backends.engines.engine_files import Connect, through
 from actors.backends.engines.owners import open_to_node, take_back
-from actors.backends.job_files.sent_files import ImageFiles, SentFiles
+from actors.backends.job_files.sent_files import SentFiles
 from actors.core.files.nesting import folders_of
 from actors.core.files.work_port import Check
 from actors.core.files.workspace_update import LocalChanges
@@ -33,15 +33,8 @@ def before_command(folder: Path, sent: SentFiles, connect: Connect, check: Check
     return replace(sent, first_user="")
 
 
-def before_container(
-    folder: Path, sent: SentFiles, changes: LocalChanges, connect: Connect, check: Check
-) -> SentFiles:
-    """Let the update read the user's downloads. Raises OSError.
-
-    Return the list that tells the job supervisor which files those are.
-    """
+def before_container(folder: Path, changes: LocalChanges, connect: Connect, check: Check) -> None:
+    """Let the update read the files that you have downloaded. Raises OSError."""
     asked = {file.path for file in (*changes.bases, *(each.file for each in changes.older))}
     with suppress(Unavailable):  # a private file then counts as newer than its download
         open_to_node(folder, {*asked, *folders_of(asked)}.__contains__, through(connect), check)
-    image = sent.image or ImageFiles("", "")
-    return replace(sent, image=replace(image, downloads=changes.own_downloads))

@@ -96,8 +96,7 @@ class JobDirectories:
         with self._arriving(folder, check) as arriving:
             sent = read_sent(directory)
             if sending.visit is not None and sending.is_mounted:
-                changes = sending.changes or LocalChanges()
-                sent = before_container(directory, sent, changes, self._connect, check)
+                before_container(directory, sending.changes or LocalChanges(), self._connect, check)
             elif sending.visit is not None:
                 sent = before_command(directory, sent, self._connect, check)
             if not sending.is_for_pool:

@@ -2,7 +2,7 @@
 
 A file counts as sent while it has the size and the modification time with which it arrived.
 Contents can't tell, because a deterministic job writes the very file that an earlier run returned.
-`directories/folder_update.py` sends changes to a folder.
+`updater.py` applies changes to a folder.
 """
 
 from __future__ import annotations
@@ -22,11 +22,13 @@ from actors.backends.disks.syncfs import sync_file_system
 from actors.core.files.layout import inside_work
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ENTRIES, FILES, PARTIAL, Check
+from actors.core.files.workspace_update import Downloads
 from actors.folders.archives import time_in_archive
 from actors.folders.packing import is_folder, walk
 from actors.model.notice import Notice
 
 SENT: Final = "sent"
+_NO_SIZE: Final = -2
 
 
 class Stamp(NamedTuple):
@@ -35,6 +37,10 @@ class Stamp(NamedTuple):
     size_bytes: int
     modified_ns: int
     version: str = ""
+
+    def unplaced(self) -> Stamp:
+        """Return the stamp of a version that hasn't moved in. No file on the disk has it."""
+        return self if self == FOLDER else self._replace(size_bytes=_NO_SIZE)
 
 
 FOLDER: Final = Stamp(-1, 0, "folder")
@@ -54,7 +60,6 @@ class ImageFiles(msgspec.Struct, frozen=True, array_like=True):
     directory: str
     files: dict[str, Stamp] = {}
     arriving: frozenset[str] = frozenset()  # the paths of an update that hasn't completed
-    downloads: frozenset[str] = frozenset()  # the user's unchanged downloads from a workspace
 
 
 class SentFiles(msgspec.Struct, frozen=True, array_like=True):
@@ -75,6 +80,7 @@ class SentFiles(msgspec.Struct, frozen=True, array_like=True):
     folders: dict[str, str] = {}  # as in the changes of that update
     deleted: dict[str, int] = {}  # the paths that users have deleted, with their times in ms
     settled: dict[str, str] = {}  # the id of the last answer or unchecked download, by path
+    downloads: Downloads | None = None  # those that the last job's image may contain, if known
 
     def find(self, path: str, found: Stamp) -> Stamp | None:
         """Return the stamp with which a file arrived, or None if the job has written it."""

@@ -9,9 +9,17 @@ import msgspec
 
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, digest_of
-from actors.core.files.workspace_update import MOUNT, LocalChanges, Visit, sent_contents
+from actors.core.files.patterns import Patterns
+from actors.core.files.workspace_update import (
+    LOCAL_STATE,
+    MOUNT,
+    Downloads,
+    LocalChanges,
+    Visit,
+    sent_contents,
+)
 from actors.core.python.variables import ARGUMENT_FILES
-from actors.model.job_files import FileSource, without_origins
+from actors.model.job_files import FileSource, start_files, without_origins
 from actors.model.spec import JobSpec
 
 
@@ -57,8 +65,8 @@ class Sending:
         may_link: bool = False,
     ) -> None:
         self.changes, self.spared = changes, spared
-        # Without a list, as from a pipeline, any of a resume's files may be an old download.
-        self.hides_downloads = visit is None and changes is None
+        self.results = Patterns(spec.artifacts.paths if spec.artifacts else ())
+        self._spec = spec
         self.may_link = may_link
         self.visit = visit
         self.job_id = job_id
@@ -67,8 +75,24 @@ class Sending:
         self.is_mounted = is_mounted
         self.is_for_pool = spec.placement.pool is not None
         self._by_path = {entry.path: entry for entry in entries}
-        self._datasets = spec.datasets
         self._volumes = volumes
+
+    def downloads(self) -> Downloads | None:
+        """Return the downloads among the entries, or None if no client has listed them."""
+        changes = self.changes or LocalChanges()
+        if self.visit is not None:  # a run leaves out the workspace's own, unless you ask for them
+            return Downloads(others=changes.downloads)
+        sources = start_files(self._spec.files, self._spec.build)
+        own = (each for each in sources if not (each.job or each.url or each.git or each.dataset))
+        sets = {each.set for each in own if each.set and each.target != LOCAL_STATE}
+        return Downloads(changes.own_downloads, changes.downloads) if sets <= changes.sets else None
+
+    def downloads_in_image(self) -> Downloads | None:
+        """Return the downloads that a container's image may have, or None if nobody knows."""
+        if self.visit is None:
+            return self.downloads() if self._spec.build else None
+        own = self.changes.own_downloads if self.changes else frozenset()
+        return Downloads(own, frozenset(self.visit.copies))
 
     def is_mount(self, path: str) -> bool:
         """Return whether an arriving file is that of a dataset, or a volume's link."""
@@ -87,5 +111,5 @@ class Sending:
         if path in self._volumes:
             return self._volumes[path]
         return "".join(
-            e.set for e in self._datasets if PurePosixPath(path).is_relative_to(e.folder)
+            e.set for e in self._spec.datasets if PurePosixPath(path).is_relative_to(e.folder)
         )

@@ -35,3 +35,12 @@ def late_conflict(paths: Collection[str]) -> Conflict:
         "this run has changed nothing; run it again with `--use mine` for your version, or with "
         "`--use theirs` for the workspace's"
     )
+
+
+def unknown_origin(paths: Collection[str]) -> Conflict:
+    """Return the error of a resume whose client hasn't said which files are downloads."""
+    return Conflict(
+        f"the resume brings another version of {named_paths(paths)} than the job has written, "
+        "which may be your edit or an old download; resume without it to keep the job's version, "
+        "or send yours with an up-to-date `jobctl run --resume JOB --send PATH`"
+    )

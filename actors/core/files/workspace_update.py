@@ -50,7 +50,18 @@ class LocalChanges(msgspec.Struct, frozen=True, omit_defaults=True):
     bases: tuple[AskedFile, ...] = ()
     yielding: frozenset[str] = frozenset()
     older: tuple[Download, ...] = ()
-    own_downloads: frozenset[str] = frozenset()  # unchanged results of the workspace, for an image
+    own_downloads: frozenset[str] = frozenset()  # as in `Downloads`
+    sets: frozenset[str] = frozenset()  # those of a resume; a later resume may inherit this list
+
+
+class Downloads(msgspec.Struct, frozen=True, array_like=True):
+    """Your unchanged downloads, which replace no file that a job has written.
+
+    The folder's `own` results also stay away once a job has deleted them. The `others` fill a gap.
+    """
+
+    own: frozenset[str] = frozenset()
+    others: frozenset[str] = frozenset()
 
 
 class Visit(NamedTuple):

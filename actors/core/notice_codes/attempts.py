@@ -76,10 +76,6 @@ _CONTAINERS: Final = {
     "not_kept_for_resume": (
         "A resumable container works in a directory that its next attempt won't get back."
     ),
-    "image_files_not_updated": (
-        "A resumed job or a workspace's run has a newer image, but its folder keeps other versions "
-        "of some of that image's files. The job may run old code."
-    ),
     "resumed_as_other_user": (
         "A resumed container runs as another user, who may be unable to change the saved files."
     ),

@@ -63,10 +63,6 @@ CODES: Final[dict[str, str]] = {
         "The job's checkpoint can't move to another node, so the job waits for the node that has "
         "it."
     ),
-    "unreplaced_files": (
-        "The resume of a pipeline, or one through the HTTP API, brought files that the job had "
-        "written too. The job's versions stayed."
-    ),
     "unsaved_interruptions": (
         "The job keeps being interrupted before it saves, so it makes no progress."
     ),

@@ -28,6 +28,7 @@ from jobd.files.choosing.ignore import (
 )
 
 _NAMED: Final = 3  # of the largest folders, in an error
+_ALL_IGNORED: Final = "all_files_ignored"
 # The files that keep an otherwise ignored folder in Git.
 _PLACEHOLDER: Final = re.compile(r"\.gitignore|\.(git)?keep")
 _PLACEHOLDER_OR_README: Final = re.compile(rf"{_PLACEHOLDER.pattern}|(?i:readme(\.\w+)?)")
@@ -49,6 +50,10 @@ class Selection(NamedTuple):
             if missing := [path for path in paths if not is_inside(sent, path)]:
                 left_out[reason] = missing
         return self._replace(left_out=left_out)
+
+    def as_part(self) -> Selection:
+        """Stop reporting a folder as empty, because the job gets other files of it."""
+        return self._replace(notices=[each for each in self.notices if each.code != _ALL_IGNORED])
 
 
 def is_placeholder(path: str) -> bool:
@@ -132,9 +137,7 @@ def _select_named(folder: Path, is_addition: bool) -> Selection:
     if _has_more_than(_PLACEHOLDER, whole := _select(folder, "none")):
         return whole
     remedy = f"To send its files, add the line `!*` to {folder / JOBDIGNORE}"
-    usual.notices.append(
-        Notice("all_files_ignored", f"the contents of {folder} are ignored", remedy)
-    )
+    usual.notices.append(Notice(_ALL_IGNORED, f"the contents of {folder} are ignored", remedy))
     return usual
 
 

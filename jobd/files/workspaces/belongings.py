@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from itertools import filterfalse
 
 import msgspec
 
 from actors import limits
-from actors.core.files.nesting import is_inside
+from actors.core.files.nesting import innermost, is_inside
+from jobd.files.answers import Side
+from jobd.files.downloads.receipt import new_id
 
 
 class NamedPath(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -18,6 +20,7 @@ class NamedPath(msgspec.Struct, frozen=True, omit_defaults=True):
     source: bytes = b""  # its real path, unless that is its place in the project's folder
     is_whole: bool = True  # patterns from outside, such as `*.pt`, leave out none of its files
     fingerprint: str = ""  # of its files, when they were last sent
+    contents: str = ""  # identifies those files without their times and modes, for credentials
     key: str = ""  # the fingerprint and all else from which `set` follows
     set: str = ""
 
@@ -29,10 +32,11 @@ class Belongings(msgspec.Struct):
     ignored: list[str] = []  # the other paths that runs have sent
     named: dict[str, NamedPath] = {}
     downloaded: list[str] = []  # whole folders
-    strangers: list[str] = []  # paths in those folders that are neither downloads nor additions
-    vacated: list[str] = []  # deleted files outside all those paths, which you may create anew
-    built: dict[str, int] = {}  # the times of the ignored files that only the last build has got
-    kept: list[str] = []  # deleted paths that the workspace keeps for your answer
+    strangers: list[str] = []  # paths there or in a build that are neither downloads nor additions
+    # The time and the contents of each ignored file that only the last build has got.
+    built: dict[str, tuple[int, str]] = {}
+    dockerfile: str = ""  # of that build
+    deleted: dict[str, Side] = {}  # the workspace keeps its copy of those with `theirs`
     answered: list[str] = []  # the paths of the last questions
     # Each run repeats these deletions, because the run that brought them may never have started.
     gone: list[str] = []
@@ -45,7 +49,7 @@ class Belongings(msgspec.Struct):
     def doubt_again(self, paths: Collection[str]) -> None:
         """Withdraw the answers about some deleted paths."""
         self.ignored += paths
-        self.kept = [path for path in self.kept if path not in paths]
+        self.deleted |= dict.fromkeys(paths, "mine")
         self.given_up = {path: id_ for path, id_ in self.given_up.items() if path not in paths}
 
     def forget(self, tops: Collection[str]) -> None:
@@ -56,13 +60,22 @@ class Belongings(msgspec.Struct):
         self.downloaded = list(filterfalse(is_forgotten, self.downloaded))
         self.named = {path: it for path, it in self.named.items() if not is_forgotten(path)}
 
-    def vacate(self, tops: Collection[str]) -> None:
+    def vacate(self, sides: Mapping[str, Side]) -> None:
         """Stop counting the files at some deleted paths. What you put there later is sent again."""
-        if not tops:
+        if not sides:
             return
-        self._forget_files(partial(is_inside, set(tops)))
-        alone = filterfalse(partial(is_inside, {*self.named, *self.downloaded}), tops)
-        self.vacated = list(dict.fromkeys((*self.vacated, *alone)))[-limits.FILE_SET_ENTRIES :]
+        self._forget_files(partial(is_inside, sides))
+        inner = {path: sides[top] for path in self.deleted if (top := innermost(path, sides))}
+        newest = list({**self.deleted, **inner, **sides}.items())[-limits.FILE_SET_ENTRIES :]
+        self.deleted = dict(newest)
+
+    def kept(self) -> list[str]:
+        """Return the deleted paths that the workspace keeps for your answer."""
+        return [path for path, side in self.deleted.items() if side == "theirs"]
+
+    def give_up(self, paths: Collection[str]) -> None:
+        """Let the next run set the workspace's copies aside."""
+        self.given_up |= dict.fromkeys(paths, new_id())
 
     def _forget_files(self, is_forgotten: Callable[[str], bool]) -> None:
         self.files = list(filterfalse(is_forgotten, self.files))

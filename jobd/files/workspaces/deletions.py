@@ -7,14 +7,13 @@ file only to make room, so that needs your answer, unless the run names the igno
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from itertools import accumulate
+from itertools import accumulate, filterfalse
 from typing import Final
 
 from actors.core.files.nesting import folders_of, is_inside
 from actors.errors import Conflict
 from actors.model.workspace_files import HeldFile
 from jobd.files.answers import Answers, Side
-from jobd.files.downloads.receipt import new_id
 from jobd.files.downloads.received import Received
 from jobd.files.sizes import some_of
 from jobd.files.workspaces.project_paths import ProjectPaths
@@ -94,10 +93,7 @@ class Deletions:
     def _delete_for_good(self, tops: Collection[str], sides: Mapping[str, Side]) -> None:
         """The previous release's nodes set nothing aside, but they delete under a named path."""
         if answered := sides.keys() & tops:
-            raise Conflict(
-                f"the workspace can set {some_of(answered)} aside only once all nodes are upgraded",
-                remedy="Until then, delete its copy with `jobctl workspace delete DIR PATH`.",
-            )
+            raise not_upgraded(answered)
         self._belongings.delete([path for top in tops for path in self._files[top]])
 
     def settle(
@@ -109,26 +105,24 @@ class Deletions:
         mine = [top for top in tops - self._gone_there if answered[top] != "theirs"]
         if mine and not is_upgraded():
             self._delete_for_good(mine, sides)
-        self._belongings.given_up |= dict.fromkeys(mine, new_id())
-        kept = (path for path in self._belongings.kept if self._project.absences.outermost(path))
-        self._belongings.kept = sorted({*kept, *(tops - self._gone_there)}.difference(mine))
+        self._belongings.give_up(mine)
+        returned = filterfalse(self._project.absences.outermost, self._belongings.kept())
+        self._belongings.deleted |= dict.fromkeys(returned, "mine")
         for path in (path for files in self._files.values() for path in files):
             self._received.forget(path)
         plain = sorted(path for path in self._plain if not is_inside(tops, path))
-        self._belongings.vacate(tops)
+        kept = (tops - self._gone_there).difference(mine)
+        self._belongings.vacate({top: "theirs" if top in kept else "mine" for top in tops})
         self._belongings.delete(plain)
         if files := [path for path in plain if path not in self._folders]:
             count = f"{len(files):,} files" if len(files) > 1 else "1 file"
             mention(f"the run deletes {count} in the workspace: {some_of(files)}")
 
 
-def save_from_mounts(project: ProjectPaths, mounts: Collection[str]) -> None:
-    """A dataset or a volume deletes the sent files at its place, so set aside those you lack."""
-    belongings = project.belongings
-    for mount in mounts:
-        covered = (path for path in belongings.ignored if is_inside({mount}, path))
-        has_kept = any(is_inside({mount}, path) for path in belongings.kept)
-        if has_kept or any(map(project.absences.outermost, covered)):
-            belongings.given_up[mount] = new_id()
-            belongings.kept = [p for p in belongings.kept if not is_inside({mount}, p)]
-            belongings.vacate([mount])
+def not_upgraded(paths: Collection[str]) -> Conflict:
+    """Return the refusal of a run for which a node would have to set some paths aside."""
+    return Conflict(
+        f"the workspace can set {some_of(paths)} aside only once all nodes are upgraded",
+        remedy="Until then, download its copy if you need it, and delete that copy with "
+        "`jobctl workspace delete DIR PATH`.",
+    )

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import stat
 from collections.abc import Collection, Iterable, Iterator
+from functools import partial
+from itertools import filterfalse
 
 from actors.core.files.listing import FileEntry
 from actors.core.files.nesting import folders_of, is_inside
@@ -24,26 +26,35 @@ def take_folders(
     entries: Iterable[FileEntry],
 ) -> None:
     """Note the folders of a download that are at or below its `whole_paths`."""
-    belongings, folders = local.belongings, folders_of(entry.path for entry in entries)
-    known = set(belongings.downloaded)
-    folders = {f for f in folders if "" in whole_paths or is_inside(whole_paths, f)}
-    if not (folders := {folder for folder in folders if not is_inside(known, folder)}):
+    belongings, known = local.belongings, set(local.belongings.downloaded)
+    folders = {path for path in _whole_folders(entries, whole_paths) if not is_inside(known, path)}
+    if folders:
+        folders -= _folders_of_project(local, received)
+    outermost = sorted(path for path in folders if path.rpartition("/")[0] not in folders)
+    if not outermost:
         return
-    sent = (path for path in belongings.files if path not in received and not is_placeholder(path))
-    folders -= folders_of(path for path in sent if (local.folder / path).is_file())
-    new = sorted(folder for folder in folders if folder.rpartition("/")[0] not in folders)
-    if not new:
-        return
-    strangers = unknown_paths(local.folder, new, {*received, *known})
+    strangers = unknown_paths(local.folder, outermost, {*received, *known})
     belongings.strangers = sorted({*belongings.strangers, *strangers})
-    belongings.downloaded = [*new, *(folder for folder in known if not is_inside(new, folder))]
+    belongings.downloaded = [*outermost, *filterfalse(partial(is_inside, outermost), known)]
     local.save()
+
+
+def _whole_folders(entries: Iterable[FileEntry], whole_paths: Collection[str]) -> set[str]:
+    folders = folders_of(entry.path for entry in entries)
+    return folders if "" in whole_paths else set(filter(partial(is_inside, whole_paths), folders))
+
+
+def _folders_of_project(local: LocalWorkspace, received: Received) -> set[str]:
+    """Return the folders that have files of the project itself."""
+    own = (path for path in local.belongings.files if path not in received)
+    files = (path for path in own if (local.folder / path).is_file())
+    return folders_of(filterfalse(is_placeholder, files))
 
 
 def keep_apart(local: LocalWorkspace, destination: str, entries: Iterable[FileEntry]) -> None:
     """Note a download to a place of your choice inside the project."""
     belongings = local.belongings
-    if is_inside(belongings.downloaded, destination):
+    if belongings.dockerfile or is_inside(belongings.downloaded, destination):
         paths = {f"{destination}/{entry.path.partition('/')[0]}" for entry in entries}
         belongings.strangers = sorted({*belongings.strangers, *paths})
         local.save()

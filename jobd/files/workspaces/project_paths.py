@@ -4,7 +4,7 @@ Rules:
 - A path belongs to the project once you have sent or downloaded it. So do your additions to such a
   folder, and the paths that you have sent from elsewhere, such as `../shared`.
 - Such a path is withheld if `.jobdignore` matches it or it may hold credentials, unless the run
-  names it. The workspace then keeps its copy, except for credentials that you have changed.
+  names it. The workspace then keeps its copy, but sets aside credentials that you have changed.
 """
 
 from __future__ import annotations
@@ -16,11 +16,13 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
+from actors.core.files.listing import digest_of
 from actors.core.files.nesting import innermost, is_inside
-from actors.folders.packing import Found, is_folder, walk
+from actors.folders.packing import Found, is_folder, pack, walk
 from actors.folders.resuming import status_of
 from jobd.files.choosing.ignore import CREDENTIALS, IgnoreRules, is_in_credentials
 from jobd.files.choosing.selection import select_folder
+from jobd.files.downloads.receipt import contents_of
 from jobd.files.workspaces.belongings import NamedPath
 from jobd.files.workspaces.listing import Absences, Fingerprint, fingerprint_of
 from jobd.files.workspaces.local_workspace import LocalWorkspace
@@ -65,6 +67,10 @@ class ProjectPaths:
         """Return the real path of a named file or folder."""
         return Path(os.path.realpath(self.place_of(place)))
 
+    def is_outside(self, path: str) -> bool:
+        """Return whether a path of the workspace comes from outside the project's folder."""
+        return is_inside(self._outside, path)
+
     def is_withheld(self, path: str, *, is_a_folder: bool = False) -> bool:
         """Return whether the run leaves a path alone although it may belong to the project."""
         return not is_inside(self.named, path) and bool(self._reason(path, is_a_folder))
@@ -106,23 +112,30 @@ class ProjectPaths:
         watched = (path for path in paths if not path.startswith(unchanged))
         return list(filter(self.absences.outermost, watched))
 
-    def end_withheld(self) -> None:
-        """Stop following each withheld path that you have changed since you named it."""
-        for place, named in list(self.belongings.named.items()):
+    def end_withheld(self) -> list[str]:
+        """Stop following each withheld path that you have changed since you named it.
+
+        Return the credentials among those paths.
+        """
+        known, credentials = self.belongings.named, []
+        for place, named in list(known.items()):
             source = self.source_of(place)
-            if place in self.named or not os.path.exists(source):  # noqa: PTH110 - never raises
+            if not os.path.exists(source):  # noqa: PTH110 - never raises
                 continue
             reason = self._reason(place, source.is_dir())
-            if not reason or named.fingerprint in ("", self.fingerprint(place).digest):
+            if not reason or named.fingerprint == self.fingerprint(place).digest:
                 continue
-            del self.belongings.named[place]
-            if reason == CREDENTIALS:
-                self.belongings.delete(
-                    [p for p in self.belongings.ignored if is_inside({place}, p)]
-                )
-                mention(f"the run deletes the old {place} there, as new credentials need --send")
-            else:
-                mention(f"your changes to {place} stay here unless you add --send")
+            contents = _contents_of(source) if reason == CREDENTIALS else ""
+            if place in self.named or (contents and contents == named.contents):
+                fingerprint = self.fingerprint(place).digest
+                known[place] = replace(named, fingerprint=fingerprint, contents=contents)
+            elif named.fingerprint:
+                del known[place]
+                if reason == CREDENTIALS:
+                    credentials.append(place)
+                else:
+                    mention(f"your changes to {place} stay here unless you add --send")
+        return credentials
 
     def follow_ignored_folders(self, files: Collection[str]) -> None:
         """Name the folders that Git has come to ignore, given the project's present `files`."""
@@ -167,3 +180,8 @@ class ProjectPaths:
                 continue
             if with_contents or not is_folder(status):
                 yield from walk(self.folder / path, path, lambda *it: not self._reason(*it))
+
+
+def _contents_of(source: Path) -> str:
+    entries = pack(walk(source, "" if source.is_dir() else source.name), strict=False).entries
+    return digest_of(ascii([(entry.path, contents_of(entry)) for entry in entries]).encode())[:32]

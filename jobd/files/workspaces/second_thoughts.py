@@ -26,7 +26,7 @@ def withdraw_answers(
     for path in wanted:
         received.change(path, choice=replace(declined[path], is_declined=False))
 
-    deleted = [path for path in belongings.kept if new_side(path) == "mine"]
+    deleted = [path for path in belongings.kept() if new_side(path) == "mine"]
     deleted += [path for path in belongings.given_up if new_side(path) == "theirs"]
     belongings.doubt_again(deleted)
     return bool(edits or wanted or deleted)

@@ -100,27 +100,33 @@ class Review:
     ) -> None:
         self._project, self._downloads, self._answers = project, downloads, answers
         self._received, self._receipts = downloads.received, downloads.received.receipts
-
         self._cluster, self._is_replaced = cluster, is_replaced
-        counts = self._counts
-        deletions = Deletions(project, downloads.received, downloads.deleted, is_replaced)
-        edits = [path for path in downloads.yours if not downloads.side_of(path) and counts(path)]
-        choices = [p for p in downloads.unchanged if self._is_open_choice(p) and counts(p)]
-        named = [path for path in downloads.unchanged if is_inside(project.named, path)]
-        questions = {path: AskedFile(path) for path in (*deletions.asked(), *named)}
-        questions |= {path: self._receipts[path].as_asked(path) for path in (*edits, *choices)}
-        self._held = cluster.ask(list(questions.values())) if questions else {}
-
         self._bases: list[AskedFile] = []
         self._yielding: set[str] = set()
         self._unchecked: list[Download] = []
-        self._lost = {path for path in (*named, *choices) if self._is_missing(path)}
-        older = [path for path in choices if self._is_older(path)]
-        both_changed = self._both_changed(edits, cluster.ask)
+
+        self._deletions = Deletions(project, downloads.received, downloads.deleted, is_replaced)
+        self._edits = list(filter(self._is_open_edit, downloads.yours))
+        self._choices = list(filter(self._is_open_choice, downloads.unchanged))
+        named = list(filter(partial(is_inside, project.named), downloads.unchanged))
+        self._held = self._ask_node(named)
+        self._lost = set(filter(self._is_missing, (*named, *self._choices)))
+        self._questions = self._find_questions()
+
+    def _ask_node(self, named: Iterable[str]) -> Mapping[str, HeldFile]:
+        """Ask whether the deleted and the named paths are there, and compare the other doubts."""
+        asked = {path: AskedFile(path) for path in (*self._deletions.asked(), *named)}
+        for path in (*self._edits, *self._choices):
+            asked[path] = self._receipts[path].as_asked(path)
+        return self._cluster.ask(list(asked.values())) if asked else {}
+
+    def _find_questions(self) -> list[Question]:
+        older = list(filter(self._is_older, self._choices))
+        both_changed = self._both_changed(self._edits, self._cluster.ask)
         foreign = [path for path in both_changed if self._received.job_of(path) is not None]
-        self._deletions, self._edits, self._choices = deletions, edits, choices
-        self._questions = [
-            _DELETED._replace(paths=deletions.in_doubt(self._held, is_idle=cluster.is_idle)),
+        deleted = self._deletions.in_doubt(self._held, is_idle=self._cluster.is_idle)
+        return [
+            _DELETED._replace(paths=deleted),
             _OLDER._replace(paths=[*older, *foreign]),
             _BOTH_CHANGED._replace(paths=set(both_changed).difference(foreign)),
         ]
@@ -144,8 +150,12 @@ class Review:
     def _counts(self, path: str) -> bool:
         return not (self._is_replaced(path) or self._project.is_withheld(path))
 
+    def _is_open_edit(self, path: str) -> bool:
+        return not self._downloads.side_of(path) and self._counts(path)
+
     def _is_open_choice(self, path: str) -> bool:
-        return (choice := self._receipts[path].choice) is not None and not choice.is_declined
+        choice = self._receipts[path].choice
+        return choice is not None and not choice.is_declined and self._counts(path)
 
     def _is_missing(self, path: str) -> bool:
         return path in self._held and self._held[path].there == "missing"

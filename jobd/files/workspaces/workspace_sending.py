@@ -7,7 +7,9 @@ every path that was ever sent and is now gone, and a cancelled run loses no dele
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from functools import partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -18,6 +20,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.supervisor.volume import volumes_of
 from actors.folders.packing import Found
 from actors.folders.resuming import Version
+from actors.model.workspace_files import AskedFile
 from jobd.files.answers import Answers
 from jobd.files.change_lists import with_changes
 from jobd.files.downloads.received import Received
@@ -26,13 +29,15 @@ from jobd.files.local_paths import entries_with
 from jobd.files.outputs import EarlierJobs, incoming_artifacts
 from jobd.files.sizes import some_of
 from jobd.files.sources import Source, located, with_sets
-from jobd.files.workspaces.built_paths import note_build, take_changed
-from jobd.files.workspaces.deletions import save_from_mounts
+from jobd.files.workspaces.belongings import Belongings
+from jobd.files.workspaces.built_paths import added_since_build, note_build, take_changed
+from jobd.files.workspaces.displaced import retire_credentials, save_from_mounts
 from jobd.files.workspaces.download_folders import additions
 from jobd.files.workspaces.download_states import Downloads
 from jobd.files.workspaces.ignored_sets import LABEL, IgnoredSets
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from jobd.files.workspaces.project_paths import ProjectPaths
+from jobd.files.workspaces.workspace_downloads import Ask
 from jobd.files.workspaces.workspace_review import Cluster, reviewed
 from jobd.notices import mention
 
@@ -60,7 +65,7 @@ def with_workspace_sets(
     """
     places = ((place, path) for path, place in located(job, start.absolute()))
     named = {place: path for place, path in places if place and not place.startswith("/")}
-    if job.get("type") == "command":
+    if is_command := job.get("type") == "command":
         take_changed(local)
     project, received = ProjectPaths(local, named), Received(local.folder)
     receipts = dict(received.receipts)
@@ -73,26 +78,26 @@ def with_workspace_sets(
     if earlier.resumed:  # its `--use` may be meant for the resume's own question
         local.belongings.answered = []
     review = reviewed(project, downloads, is_replaced, run.cluster, run.answers)
-    save_from_mounts(project, mounts)
-    project.end_withheld()
+    save_from_mounts(project, mounts, run.cluster)
+    retire_credentials(project, run.cluster)
     unsent = review.unsent()
     ignored = IgnoredSets(project, unsent, mounts, send, run.cluster.has_set)
-    sent = _Sent(project, unsent, ignored, send)
+    sent = _Sent(project, unsent, ignored, send, run.cluster.ask)
     job = _without_inherited(job, project.belongings.named)
     job = with_sets(job, start, sent.send, earlier._replace(workspace=local.folder))
     files, others = sent.paths_in(job)
     project.follow_ignored_folders(files)
 
     def loose() -> Iterator[Found]:
-        belongings, folders = project.belongings, tuple(f"{it}/" for it in project.belongings.named)
-        known = (*belongings.ignored, *belongings.files, *belongings.vacated)
-        paths = {path for path in known if not path.startswith(folders)} - belongings.named.keys()
-        paths = {p for p in (paths | downloads.yours.keys()) - files if not is_replaced(p)}
+        added = added_since_build(local) if is_command else ()
+        paths = _single_files(project.belongings, added).union(downloads.yours) - files
+        paths = {path for path in paths if not is_replaced(path)}
         yield from project.find(paths, with_contents=False)
         yield from project.find(additions(local, received), with_contents=True)
 
     entries = ignored.entries(files | others, loose)
-    _note_sent(local, job, files, others | ignored.paths, ignored.paths - downloads.yours.keys())
+    _mention_new(project, ignored.paths - downloads.yours.keys())
+    _note_sent(local, job, files, others | ignored.paths)
     if not run.is_dry:
         local.save()
         if received.receipts != receipts:
@@ -108,13 +113,25 @@ def with_workspace_sets(
     return with_changes(_with_entries(job, entries), changes, send)
 
 
-def _note_sent(
-    local: LocalWorkspace, job: dict[str, Any], files: set[str], others: set[str], unasked: set[str]
-) -> None:
-    """Note a run's paths, and name those that it sends `unasked` for the first time."""
-    belongings = local.belongings
-    if new := unasked.difference(belongings.ignored):
+def _single_files(belongings: Belongings, added: Iterable[str]) -> set[str]:
+    """Return the paths that belong to the project by themselves, and not through a named path."""
+    vacated = (path for path in belongings.deleted if not is_inside(belongings.downloaded, path))
+    known = (*belongings.ignored, *belongings.files, *vacated, *added)
+    folders = tuple(f"{place}/" for place in belongings.named)
+    return {path for path in known if not path.startswith(folders)} - belongings.named.keys()
+
+
+def _mention_new(project: ProjectPaths, unasked: set[str]) -> None:
+    """Name the ignored files that a run sends `unasked` for the first time."""
+    new = set(filterfalse(project.is_outside, unasked.difference(project.belongings.ignored)))
+    if new:
         mention(f"the run gets {some_of(new - folders_of(new))} too, although Git ignores that")
+
+
+def _note_sent(
+    local: LocalWorkspace, job: dict[str, Any], files: set[str], others: set[str]
+) -> None:
+    belongings = local.belongings
     belongings.note_sent(files, others)
     note_build(local, job, {*files, *belongings.ignored} if job.get("build") else ())
 
@@ -128,16 +145,21 @@ class _Sent:
         unsent: Collection[str],
         ignored: IgnoredSets,
         send: Callable[[Source], str],
+        ask: Ask,
     ) -> None:
-        self._project, self._unsent, self._ignored, self._send = project, unsent, ignored, send
+        self._project, self._unsent, self._ignored = project, unsent, ignored
+        self._send, self._ask = send, ask
         self._places = {path: place for place, path in project.named.items()}
         self._own: set[str] = set()  # digests
 
     def send(self, source: Source) -> str:
-        unsent = self._unsent
-        if source.build is not None:  # you may have named a download because the build needs it
-            unsent = [path for path in unsent if not is_inside(self._project.named, path)]
+        unsent = self._unsent if source.build is None else self._omitted_from_build(source.path)
         source = _without(source, self._project.folder, unsent)
+        if source.path == self._project.folder:
+            belongings = self._project.belongings
+            source = source._replace(
+                has_rest=bool(belongings.named or belongings.ignored or unsent)
+            )
         place = self._places.get(source.path)
         if place is None or source.build is not None:
             digest = self._send(source)
@@ -146,6 +168,14 @@ class _Sent:
         if source.path == self._project.folder or place is not None:
             self._own.add(digest)
         return digest
+
+    def _omitted_from_build(self, context: Path) -> list[str]:
+        """Return the downloads that the workspace has. You may name one that the build needs."""
+        top = self._project.folder
+        unnamed = filterfalse(partial(is_inside, self._project.named), self._unsent)
+        asked = [AskedFile(path) for path in sorted(unnamed)] if context.is_relative_to(top) else []
+        held = self._ask(asked) if asked else {}
+        return [path for path, file in held.items() if file.there != "missing"]
 
     def paths_in(self, job: dict[str, Any]) -> tuple[set[str], set[str]]:
         """Return the paths of the project's own files, and those of the named sources."""

@@ -33,8 +33,6 @@ FOLLOWED_ELSEWHERE = {
     "files_left_in_pool": "environments/ray/test_twins.py::"
     "test_a_gateway_of_0_8_0_finishes_its_jobs",
     "fresh_start": "cluster/test_moves.py::test_a_job_survives_its_machine_and_a_damaged_copy",
-    "image_files_not_updated": "integration/containers/test_directories.py::"
-    "test_sending_the_images_version_ends_the_warning",
     "killed_for_neighbor": "environments/ray/test_memory.py::"
     "test_the_advised_policy_spares_the_neighbor",
     "left_by_clone": "unit/cli/test_apply_clones.py::"
@@ -141,7 +139,6 @@ WITHOUT_COMMAND = [
     "uncollected_artifacts",
     "uncopied_checkpoint",
     "unmatched_artifacts",
-    "unreplaced_files",
     "unrestored_definitions",
     "unset_fields_become_set",
     "unshared_actors",

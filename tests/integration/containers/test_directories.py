@@ -160,35 +160,39 @@ class TestResume:
         )
 
         def resume(*flags):
-            line = "LINE=pwd; grep . $(find . -type f ! -name run.sh | sort); false"
+            files = "find . -type f ! -name run.sh ! -path './.*' | sort"
+            line = f"LINE=pwd; grep . $({files}); false"
             Laptop(node, tmp_path)("run", "--resume", jobs[-1]["id"], "-e", line, *flags, code=1)
             jobs.append(node.call("GET", "/jobs?limit=1")["items"][0])
+            if jobs[-1]["reason"] == "files":
+                return {}, jobs[-1]["detail"]
             start, *found = lines(node, jobs[-1])
             assert start == "/app"
             return dict(line[2:].split(":") for line in found), log_of(node, jobs[-1]["id"])
 
         return resume
 
-    def test_new_files_arrive_unless_they_were_written_or_sent(self, resume, tmp_path):
+    def test_new_files_arrive_unless_they_were_sent(self, resume, tmp_path):
         (tmp_path / "sent").write_text("laptop")
         files, log = resume("--send", ".")
-        expected = {"lib/code": "2", "kind/new": "2", "twin": "2", "own": "job", "sent": "laptop"}
-        assert files == expected
-        assert "kept the job's own away/x, own," in log
-        assert "new version of sent," in log
-        assert log.count("[image_files_not_updated]") == 2
+        expected = dict.fromkeys(("lib/code", "kind/new", "twin", "own", "away/x"), "2")
+        assert files == expected | {"sent": "laptop"}
+        assert "set aside the node's away, own," in log and log.count("warning") == 1
+        (aside,) = self.folder.glob("files/.jobd-replaced/*/own")
+        assert aside.read_text() == "job\n"
         times = [(self.folder / "files" / path).stat().st_mtime for path in ("run.sh", "lib/code")]
         assert times[0] < times[1], "or Python would use its old bytecode"
 
         (tmp_path / "sent").rename(tmp_path / "other")
         assert resume("--send", ".")[0] == expected | {"sent": "2", "other": "laptop"}
 
-    def test_sending_the_images_version_ends_the_warning(self, resume, tmp_path):
-        (tmp_path / "sent").write_text("laptop")
-        assert "--send replaces them [image_files_not_updated]" in resume("--send", "sent")[1]
-        (tmp_path / "sent").write_text("2\n")
-        files, log = resume("--send", "sent")
-        assert files["sent"] == "2" and "warning" not in log
+    def test_a_result_that_may_be_an_old_download_stops_the_resume(self, resume):
+        files, detail = resume("--get", "/app/own")
+        assert not files and "another version of own than" in detail
+        assert (self.folder / "files/lib/code").read_text() == "1\n"
+        (self.folder / "files/own").write_text("2\n")  # as if the image had a new download
+        assert resume()[0]["lib/code"] == "2"
+        assert not list(self.folder.glob("files/.jobd-replaced/*/own"))
 
     def test_an_interrupted_update_is_repeated(self, resume):
         sent = read_sent(self.folder)
@@ -197,9 +201,8 @@ class TestResume:
         (self.folder / "files/lib/code").write_text("")
         assert resume()[0]["lib/code"] == "2"
 
-    def test_all_files_of_an_earlier_release_count_as_changed(self, resume):
+    def test_all_files_of_an_earlier_release_count_as_written(self, resume):
         old_fields = astuple(read_sent(self.folder))[:5]
         (self.folder / SENT).write_bytes(msgspec.msgpack.encode(old_fields))
-        files, log = resume("--get", "own")
-        assert (files["lib/code"], files["own"], files["twin"]) == ("1", "job", "2")
-        assert "all files there count as changed" in log
+        files, detail = resume()
+        assert not files and "another version of lib/code, own, sent than" in detail

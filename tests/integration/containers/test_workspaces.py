@@ -124,16 +124,48 @@ def test_a_build_of_the_same_folder_brings_back_no_stale_file(project):
 
 
 @builds
-@outside_ci
-def test_a_file_that_a_job_and_the_build_have_changed_stays_until_you_delete_it(project):
-    project.write({"Dockerfile": f"{COPY}RUN cat code >made", "code": "1"})
-    project.run(*BUILD, "echo job >made")
-    project.write({"code": "2"})
-    ran = project.start(*BUILD, "cat made")
-    assert ran.text == "job\n"
-    assert "the image has a new version of made" in " ".join(ran.err.split())
-    project.jobctl("workspace", "delete", ".", "made", "--yes", code=0)
-    assert project.run(*BUILD, "cat made") == ["2"]
+def test_an_edit_that_only_the_image_brings_wins_too(project):
+    project.write({"Dockerfile": f"{COPY}RUN cat data >made", "data": "1", ".gitignore": "data"})
+    project.run(*BUILD, "echo job >data; echo job >made")
+    project.run(*PLAIN, "true")  # a detour through another image is no edit
+    assert project.run(*BUILD, "cat data made") == ["job", "job"]
+    project.write({"data": "2\n"})
+    ran = project.start(*BUILD, "cat data made .jobd-replaced/*/*")
+    assert ran.text.split() == ["2", "2", "job", "job"]
+    assert "[workspace_files_replaced]" in ran.err
+
+
+@builds
+def test_a_resumable_build_gets_your_edit_but_no_old_download(project):
+    def resume(line: str, *flags: str, code: int = 0) -> Ran:
+        return project.jobctl("run", "--resume=train", *flags, "--", "sh", "-c", line, code=code)
+
+    project.write({"Dockerfile": f"{COPY}COPY out out", "config": "1\n", "out/.keep": ""})
+    train = "echo job >config; echo 1 >out/last; mkdir out/1; touch out/1/w"
+    project.jobctl("run", *BUILD, "--name=train", "--resumable", "--get=out/", train, code=0)
+    first = project.job["id"]
+    project.node.ended(resume("echo 2 >out/last; rm -r out/1", "-d").text.strip())
+    project.write({"config": "2\n"})
+    ran = resume("cat config .jobd-replaced/*/* out/last; ls out", *BUILD)
+    assert ran.text.split() == ["2", "job", "2", "last"]
+    assert "[workspace_files_replaced]" in ran.err
+    project.write({"Dockerfile": f"{COPY}RUN cp out/last /baked"})
+    assert "jobctl run --send out/last " in resume("cat /baked", *BUILD, code=1).err
+    project.jobctl("job", "download", first, "--force", code=0)
+    assert "downloaded out/1/w, out/last from another job" in resume("true", *BUILD, code=76).err
+    ran = resume("cat /baked out/last", "--use=theirs", "--send", "out/last", *BUILD)
+    assert ran.text.split() == ["1", "2"]
+
+
+@builds
+def test_a_build_gets_the_downloads_that_it_needs(project):
+    project.write({"Dockerfile": COPY})
+    project.run(*BUILD, "--get", "out/", "mkdir -p out/1; echo 1 >out/1/w; touch out/last")
+    project.write({"Dockerfile": f"{COPY}RUN cp out/1/w /baked"})
+    advice = project.start(*BUILD, "cat /baked", code=1).err
+    assert "`!out/1/w`" in advice and "jobctl run --send out/1/w " in advice
+    assert project.run("--send", "out/1/w", *BUILD, "cat /baked; rm -r out/1") == ["1"]
+    assert project.run(*BUILD, "cat /baked; ls out") == ["1", "last"]
 
 
 EMBED = "mkdir -p index; cat inbox >>index/all; touch index/$(cat inbox); cat index/all"

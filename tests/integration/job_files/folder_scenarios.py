@@ -174,10 +174,20 @@ class FolderScenarios:
         files = {"todo": b"", "config": b"two\n", "code": b"two", "out/new": b""}
         second = succeeded(node, self.submit(node, script, first, **spec()))
         (warning,) = self.resume_warnings(node.job(second))
-        assert "the job's own config," in warning and warning in log_of(node, second)
+        assert "set aside the node's config," in warning and warning in log_of(node, second)
         kept = kept_files(node, second)
         assert len(set(kept.pop("places").split())) == 1
-        assert kept == {"config": b"job\n", "code": b"two", "out/new": b"", "out/epochs": b"\n" * 3}
+        (aside,) = (path for path in kept if path.startswith(".jobd-replaced/"))
+        assert kept.pop(aside) == b"job\n"
+        assert kept == {"config": b"two\n", "code": b"two", "out/new": b"", "out/epochs": b"\n" * 3}
+
+        # Nothing says whether another version of an artifact is an edit or an old download.
+        files["out/epochs"] = b"\n"
+        stopped = node.ended(self.submit(node, script, second, **spec()))
+        assert stopped["state"] == "failed" and "another version of out/epochs" in stopped["detail"]
+        del files["out/epochs"]
+        last = succeeded(node, self.submit(node, script, stopped["id"], **spec()))
+        assert artifacts(node, last)["out/epochs"] == b"\n" * 4
 
     def test_the_place_of_a_secret_is_no_artifact(self, node):
         node.call("PUT", "/secrets/key", b"very-secret", RAW)

@@ -158,6 +158,16 @@ def test_a_resumable_job_gets_your_edit_but_no_old_download(project):
     assert resume("cat model/w", "--use=mine").text == "1\n"
 
 
+def test_a_resume_gets_no_download_back_that_the_job_has_deleted(project):
+    def run(script, *flags):
+        return project.jobctl("run", *flags, "--", "sh", "-c", script, code=0).text
+
+    flags = "--name=rotate", "--resumable", "--send=.", "--get=out"
+    run("mkdir -p out/1; touch out/1/w out/last", *flags)
+    project.node.ended(run("rm -r out/1", "--resume=rotate", "-d").strip())
+    assert run("ls out", "--resume=rotate", "--send=.") == "last\n"
+
+
 def test_a_download_sets_aside_your_file_that_an_earlier_run_has_overwritten(project):
     project.write(config="mine")
     project.run("echo job >config")

@@ -65,7 +65,6 @@ OWN_TESTS = {
     "finished_registration": "integration/scripts/test_register.py",
     "hidden_sent_files": "integration/containers/test_directories.py",
     "ignored_shebang": "unit/spec/test_shebang.py",
-    "image_files_not_updated": "integration/containers/test_directories.py",
     "killed_for_neighbor": "integration/ray_gateway/test_memory.py",
     "memory_not_enforced": "unit/supervisor/test_cgroup.py",
     "not_kept_for_resume": "integration/containers/test_like_docker.py",

@@ -5,6 +5,7 @@ import time
 from itertools import count
 
 import pytest
+from msgspec.structs import replace
 
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.folder_store.contents import FolderContents
@@ -15,8 +16,9 @@ from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.sending import Sending
 from actors.core.files.workspace_update import LocalChanges
+from actors.errors import Conflict
 from actors.model import keys
-from actors.model.job_files import FileSource
+from actors.model.job_files import Artifacts, FileSource
 from actors.model.spec import JobSpec
 from tests.unit.files.disk_faults import go_on, is_cut_short
 
@@ -40,13 +42,14 @@ class Folder:
         """Return the codes of the update's notices."""
         chunks = {digest_of(data): data for data in files.values()}
         entries = [FileEntry(p, "file", len(d), (digest_of(d),)) for p, d in sorted(files.items())]
-        spec = JobSpec(name="j", type="command", files=(FileSource(set=str(files)),))
+        sources = (FileSource(set=str(files)),)
+        spec = JobSpec(name="j", type="command", files=sources, artifacts=Artifacts(("out",)))
         sending = Sending(
             job_id := digest_of(str(files).encode()),
             spec,
             lay_out([(FileSource(), entries)]),
             is_mounted=False,
-            changes=changes,
+            changes=changes and replace(changes, sets=changes.sets or frozenset({str(files)})),
         )
         if not self.store.has_received(FOLDER, sending.sources):
             self.store.send(FOLDER, sending, chunks.get, go_on, go_on)
@@ -139,12 +142,30 @@ def test_a_written_file_that_comes_back_unchanged_is_not_named_and_stays_the_job
     [
         (LocalChanges(), b"yours", ["workspace_files_replaced"]),
         (LocalChanges(downloads=frozenset({"config"})), b"job", []),
-        (None, b"job", ["unreplaced_files"]),
+        (None, b"yours", ["workspace_files_replaced"]),
     ],
-    ids=["an edit", "a download", "an unknown file"],
+    ids=["an edit", "a download", "an edit without a list"],
 )
 def test_a_file_that_the_job_has_written_meets(tmp_path, changes, kept, codes):
     (folder := Folder(tmp_path)).send({"config": b"1"})
     write(folder.top, {"config": b"job"})
     assert folder.send({"config": b"yours"}, changes) == codes
     assert folder.files()["config"] == kept and b"job" in folder.files().values()
+
+
+@pytest.mark.parametrize("path", ["out/w", "never_sent"])
+def test_a_file_that_may_be_an_old_download_stops_a_resume_without_a_list(tmp_path, path):
+    (folder := Folder(tmp_path)).send(first := {"code": b"1", "out/w": b"1"}, None)
+    write(folder.top, {path: b"job"})
+    with pytest.raises(Conflict, match=f"another version of {path} than"):
+        folder.send(first | {"code": b"2", path: b"yours"}, None)
+    assert folder.files() == first | {path: b"job"}
+    assert not folder.send(same := first | {"code": b"2", path: b"job"}, None)
+    assert folder.files() == same
+
+
+def test_an_inherited_list_says_nothing_about_other_files(tmp_path):
+    (folder := Folder(tmp_path)).send(first := {"code": b"1"})
+    write(folder.top, {"out/w": b"job"})
+    with pytest.raises(Conflict, match="another version of out/w than"):
+        folder.send(first | {"out/w": b"old"}, LocalChanges(sets=frozenset({str(first)})))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 
 import msgspec
@@ -121,17 +122,27 @@ __all__ = ["pair"]
             "",
         ),
         "credentials stay as they were sent": ("you k.pem=1; run k.pem; run", "k.pem=1", ""),
-        "but go once they have changed": ("you k.pem=1; run k.pem; you k.pem=2; run", "", ""),
+        "also with a new time": ("you k.pem=1; run k.pem; you k.pem=1; run; run", "k.pem=1", ""),
+        "but are set aside once they have changed": (
+            "you k.pem=1; run k.pem; you k.pem=1; run; you k.pem=2; run; run",
+            "",
+            "k.pem=1",
+        ),
+        "even if that run is lost": (
+            "you k.pem=1; run k.pem; you k.pem=2; lost; run",
+            "",
+            "k.pem=1",
+        ),
         "unless you send them": ("you k.pem=1; run k.pem; you k.pem=2; run k.pem", "k.pem=2", ""),
         "a likely name counts too": (
             "you .gitignore=*.json token.json=1; run token.json; you token.json=2; run",
             "",
-            "",
+            "token.json=1",
         ),
         "as does one from elsewhere": (
             "you ../.aws/config=1; run ../.aws/config; you ../.aws/config=2; run",
             "",
-            "",
+            "config=1",
         ),
         "new credentials among your data stay here": (
             f"{SENT_DATA}; you data/k.pem=1 data/secrets.json=1 data/kaggle.json=1; run",
@@ -268,6 +279,51 @@ def test_a_volume_sets_aside_the_data_that_only_the_workspace_has(story, pair):
     assert not pair.play("job data/new=1; run").notices
 
 
+def test_so_does_a_volume_inside_a_folder_that_the_workspace_has_kept(pair):
+    pair.play("you .gitignore=data data/a=1 data/d/b=1; run data; you data=; run theirs")
+    pair.keys = {"volumes": ["cache:data/d"]}
+    assert set_aside_in(pair.play("run").theirs) == "data/d/b=1"
+    assert not pair.play("job data/d/new=1; run").notices
+
+
+@table(
+    {
+        "a volume": (f"{SENT_DATA}; you data=; run theirs", "data"),
+        "changed credentials": ("you k.pem=1; run k.pem; you k.pem=2", "k.pem"),
+    }
+)
+def test_a_node_of_the_previous_release_deletes_nothing_for(story, path, pair):
+    pair.play(story).keys, pair.is_upgraded = {"volumes": ["cache:data"]}, False
+    with pytest.raises(Conflict, match=f"set {path} aside only once all nodes are upgraded"):
+        pair.run()
+    shutil.rmtree(pair.theirs / "data", ignore_errors=True)
+    assert not pair.play("job k.pem=; run").refusal
+
+
+def test_a_run_says_once_why_it_lacks_your_changed_credentials(pair):
+    pair.play("you k.pem=1; run k.pem").mine.joinpath("k.pem").chmod(0o700)
+    assert not pair.play("run").said
+    assert "changed credentials need --send" in pair.play("you k.pem=2; run").said
+    assert not pair.play("run").said
+
+
+def test_git_is_not_blamed_for_an_addition_outside_the_project(pair):
+    assert not pair.play("you a=1 ../lib/a=1; run ../lib; you ../lib/b=1; run").said
+
+
+@pytest.mark.parametrize("story", [SENT_DATA, f"{IGNORED_OUT}; {DOWNLOADED}"])
+def test_a_project_may_have_only_ignored_files(story, pair):
+    assert not pair.play(story).notices and not pair.play("run").notices
+
+
+@pytest.mark.parametrize("story", ["run; job out/w=", "away"])
+def test_a_build_gets_a_download_that_the_workspace_may_have_lost(story, pair):
+    pair.play(f"you Dockerfile=FROM; {DOWNLOADED}; {story}")
+    pair.keys = {"type": "container", "build": {"context": "."}}
+    context = {entry.path for entry in listing_sent_from(pair.lost()["build"]["set"], pair.mine)}
+    assert "out/w" in context and ("out/d/a" in context) is (story == "away")
+
+
 @pytest.mark.parametrize("named", [(), ("out",)])
 def test_a_build_gets_a_download_only_if_you_name_it(named, pair):
     pair.play(f"you Dockerfile=FROM; {DOWNLOADED}").keys = {
@@ -293,13 +349,25 @@ def test_a_command_gets_your_changes_to_the_ignored_files_of_a_build(pair):
     assert files_of(pair.play("run mine").theirs, "*.bin") == "a.bin=2"
 
 
+def test_a_command_gets_the_ignored_files_that_you_add_after_a_build(pair):
+    pair.keys = {"type": "container", "build": {"context": "."}}
+    pair.play("you .gitignore=*.bin .dockerignore=no.bin Dockerfile=FROM old.bin=1; run").keys = {}
+    assert "gets new.bin too" in pair.play("you new.bin=1 no.bin=1; run").said
+    assert files_of(pair.theirs, "*.bin") == "new.bin=1"
+
+
+def test_a_new_time_is_no_edit_of_a_build_s_ignored_file(pair):
+    pair.keys = {"type": "container", "build": {"context": "."}}
+    pair.play("you .gitignore=*.bin Dockerfile=FROM a.bin=1; run; job a.bin=j").keys = {}
+    assert files_of(pair.play("you a.bin=1; run").theirs, "*.bin") == "a.bin=j"
+
+
 def test_an_edit_of_a_download_gets_no_warning(pair):
     assert not pair.play(f"{DOWNLOADED}; you out/w=2; run").said
 
 
 @table(
     {
-        "credentials": ("you k.pem=1; run k.pem; you k.pem=2", "deletes the old k.pem"),
         "a path in .jobdignore": (
             f"{SENT_DATA}; you .jobdignore=data data/a=2",
             "changes to data stay here",

@@ -58,7 +58,7 @@ from jobd.files.workspaces.local_workspace import LocalWorkspace
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.files.workspaces.workspace_review import Cluster
 from jobd.files.workspaces.workspace_sending import Run, with_workspace_sets
-from jobd.notices import collecting_facts, reporting_to
+from jobd.notices import collecting_facts, report_once, reporting_to
 
 ID = "0" * 26
 TWO_MODELS = "run; job out/w=1 out/same=s; run; job out/w=2; get r2"
@@ -140,6 +140,8 @@ class Pair:
     def _send(self, source):
         prepared = prepare(source)
         self.read.append(source.written)
+        for notice in prepared.notices:
+            report_once(notice)
         packed, times = prepared.packed, prepared.times
         self._chunks |= {it: packed.read(it) for entry in packed.entries for it in entry.chunks}
         self._sets[packed.summary.digest] = (

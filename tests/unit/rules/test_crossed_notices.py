@@ -24,7 +24,7 @@ from actors.core.dag.evict import evict_runs
 from actors.core.history.history import Item, Position
 from actors.core.history.history_source import next_batch
 from actors.core.job.attempt import launch
-from actors.core.job.files import leftovers
+from actors.core.job.files.workspace_notices import replaced_notice
 from actors.core.job.kept_files.artifacts import Collected, with_artifacts
 from actors.core.job.stopping.stop_reasons import DRAINED
 from actors.core.spec.job_types import JOB_TYPES
@@ -46,7 +46,7 @@ from tests.unit.rules.work import set_level
 pytestmark = pytest.mark.slow
 
 OF_SPEC, OF_SUPERVISOR = "unexpanded_variable", "process_out_of_memory"
-OF_FOLDER = ("unreplaced_files", "unmatched_artifacts")
+OF_FOLDER = ("workspace_files_replaced", "unmatched_artifacts")
 CODES = (OF_SPEC, OF_SUPERVISOR, *OF_FOLDER)
 DOUBTFUL = {"environment": {"DATA": "$HOME/data"}}
 
@@ -177,7 +177,7 @@ class Story:
         if not self.site.case.has_folder:
             return ending
         if self._warns:
-            left = Leftovers(warnings=(leftovers.unreplaced_notice(["model.pt"]),))
+            left = Leftovers(warnings=(replaced_notice(["model.pt"], "aside"),))
             ending = replace(ending, left=left)
         return with_artifacts(ending, Collected(artifacts=self._artifacts))
 

@@ -113,7 +113,6 @@ FINISHED = {
     "unmatched_artifacts": collects(
         artifacts=ArtifactRecord(set=SET, files=0, size_bytes=0, unmatched=("out",))
     ),
-    "unreplaced_files": leaves(leftovers.unreplaced_notice(["model.pt"])),
     "unused_gpu": idles_on_its_gpu,
     "unwritten_artifacts": leaves(leftovers.UNWRITTEN),
     "written_to_old_path": leaves(

@@ -34,7 +34,7 @@ from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.launch import Build, Container, SecretValues
 from actors.core.text.image_names import registry_of
 from actors.errors import JobdError
-from actors.model.build import lasting_name
+from actors.model.build import NOT_BUILT, lasting_name
 from actors.model.notice import Notice
 
 _LOOK_S: Final = 0.2  # between two looks at whether a waiting attempt was cancelled
@@ -184,9 +184,9 @@ class Builds:
             with build_files(request.container, self._contexts, request.check) as files:
                 image = self._build_from(files, request)
         except JobdError as error:
-            raise CannotStartError(f"the image can't be built: {error.message}", "files") from None
+            raise CannotStartError(f"{NOT_BUILT}: {error.message}", "files") from None
         except OSError as error:
-            raise CannotStartError(f"the image can't be built: {error}", "files") from None
+            raise CannotStartError(f"{NOT_BUILT}: {error}", "files") from None
         request.log.note(f"built {name} in {time.monotonic() - began:.1f} s")
         return image
 

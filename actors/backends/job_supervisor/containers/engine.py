@@ -144,6 +144,9 @@ class ImageFolder(Unlocker, AccessChanger, Protocol):
     def stamps(self, check: Check) -> dict[str, Stamp]:
         """Return the entries of the image's directory."""
 
+    def is_same(self, path: str, file: Path, check: Check) -> bool:
+        """Return whether a file has the contents of an entry that `stamps` has returned."""
+
     def copy(self, stamps: Mapping[str, Stamp], check: Check) -> None:
         """Copy some of the entries that `stamps` has returned, and give them these times."""
 

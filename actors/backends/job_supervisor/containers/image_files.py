@@ -1,16 +1,16 @@
-"""Bring the files of an image's directory into a job folder, and update them for a new image.
+"""Bring the files of an image's directory into a job folder, by the rules of `updater.py`.
 
-Sent files and the files that the job has written stay as they are. An update lists its paths before
-it touches them, so no partial file looks written after a crash, and the update can be repeated.
+Sent files hide those of the image. An update lists its paths before it copies them, so no partial
+file looks written after a crash, and the update can be repeated.
 """
 
 from __future__ import annotations
 
 import heapq
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -20,109 +20,117 @@ from actors.backends.engines.engine_files import unlock
 from actors.backends.job_files.sent_files import (
     FOLDER,
     ImageFiles,
-    SentFiles,
     Stamp,
     commit,
     read_sent,
-    remove_entry,
     stamp_at,
 )
+from actors.backends.job_files.updater import Updater
 from actors.backends.job_supervisor.containers.engine import ImageFolder
-from actors.core.files.nesting import folders_of
-from actors.core.files.work_port import Check
-from actors.core.text.named_paths import named_paths
+from actors.core.files.nesting import folders_of, is_inside
+from actors.core.files.work_port import Check, is_bytecode_or_metadata
+from actors.core.files.workspace_update import Downloads
 from actors.model.notice import Notice
 
 _SECOND_NS: Final = 10**9
-_NO_SIZE: Final = -2
 
 
-class Kept(NamedTuple):
-    """The files that have stayed as they were, although a new image has another version."""
+class ImageUpdate:
+    """One update of the working directory `top` from a `directory` of an image."""
 
-    sent: list[str]
-    written: list[str]
-    outdated: list[str]  # the written files that an earlier image had too, except for downloads
+    def __init__(self, top: Path, source: ImageFolder, directory: str, check: Check) -> None:
+        self._top, self._source, self._directory, self._check = top, source, directory, check
+        self._sent = read_sent(top.parent)
+        self._earlier = self._sent.image or ImageFiles("", directory)
+        self._received = dict(self._earlier.files)
+        self._updater = Updater(top, self._sent.job_id, self._received, {}, check)
+        self._new = source.stamps(check)
 
+    def run(self, image_id: str, is_result: Callable[[str], bool]) -> list[Notice]:
+        """Update the files. Raises Conflict before any change, and OSError."""
+        changed = self._changed_paths()
+        touched = {*changed, *folders_of(changed)}
+        unlock(self._top, lambda: self._source, self._check, touched.__contains__)
+        self._settle_interrupted()
+        changed = self._without_hidden(changed)
+        new = {path: self._new[path] for path in changed if path in self._new}
+        moving = self._updater.moving(new, self._sent.downloads, is_result, self._is_same)
+        going = self._going(path for path in changed if path not in new)
+        check_room(self._top, sum(max(new[path].size_bytes, 0) for path in moving))
 
-def update_from_image(
-    top: Path, source: ImageFolder, image_id: str, directory: str, check: Check
-) -> Kept:
-    """Update a working directory, and return the files that it has kept."""
-    sent = read_sent(top.parent)
-    earlier = sent.image or ImageFiles("", directory)
-    new = source.stamps(check)
-    changed = _changed_paths(earlier, new)
-    touched_folders = {*changed, *folders_of(changed)}
-    unlock(top, lambda: source, check, touched_folders.__contains__)
+        for path in filter(self._updater.is_written, moving):  # or it would look partial later
+            self._updater.make_room(path)
+        self._record(replace(self._earlier, id="", arriving=frozenset((*moving, *going))))
+        for path in reversed(going):
+            self._updater.delete(path)
+            self._received.pop(path, None)
+        self._copy(moving)
+        self._record(ImageFiles(image_id, self._directory, _outermost(self._received)))
+        return list(self._updater.notices())
 
-    replaceable = [path for path in changed if _is_replaceable(top, path, sent, earlier, new)]
-    check_room(top, sum(max(new[path].size_bytes, 0) for path in replaceable if path in new))
-    check()
-    unfinished = replace(earlier, id="", arriving=frozenset(replaceable))
-    commit(top.parent, replace(sent, image=unfinished))
+    def _changed_paths(self) -> list[str]:
+        """Return the paths at which two images differ, each folder before its contents."""
+        earlier, new = self._earlier.files, self._new
+        paths = {*self._earlier.arriving, *(earlier.keys() ^ new.keys())}
+        paths.update(p for p in earlier.keys() & new.keys() if earlier[p].version != new[p].version)
+        return sorted(paths)
 
-    _remove_outdated(top, replaceable, new, check)
-    copied = {path: new[path] for path in _with_room(top, replaceable, new)}
-    if earlier.files:
-        copied = {path: _renewed(stamp, earlier.files.get(path)) for path, stamp in copied.items()}
-    source.copy(copied, check)
+    def _settle_interrupted(self) -> None:
+        """Count the files of an interrupted update as received, in a version that no image has."""
+        for path in self._earlier.arriving:
+            if there := stamp_at(self._top, path):
+                self._received[path] = there
+            else:
+                self._received.pop(path, None)
 
-    kept = [path for path in changed if path in new and path not in copied]
-    unchanged = {path: earlier.files[path] for path in new.keys() - changed}
-    files = unchanged | copied | {path: _version_only(new[path]) for path in kept}
-    check()
-    updated = ImageFiles(image_id, directory, _outermost(files), downloads=earlier.downloads)
-    commit(top.parent, replace(sent, image=updated))
-    kept = [path for path in kept if earlier.files and new[path] != FOLDER]
-    written = [path for path in kept if path not in sent.files]
-    outdated = [path for path in written if path in earlier.files and path not in earlier.downloads]
-    return Kept([path for path in kept if path in sent.files], written, outdated)
+    def _without_hidden(self, paths: Iterable[str]) -> list[str]:
+        """Note the image's version of the paths that it can't change, and return the others."""
+        sent, shown = self._sent.files, []
+        sent_files = {path for path, stamp in sent.items() if stamp != FOLDER}
+        for path in paths:
+            if not (path in sent or is_inside(sent_files, path) or self._is_left_alone(path)):
+                shown.append(path)
+            elif path in self._new:
+                self._received[path] = self._new[path].unplaced()
+            else:
+                self._received.pop(path, None)
+        return shown
 
+    def _is_left_alone(self, path: str) -> bool:
+        """A job's bytecode is nobody's edit, and a full list says nothing about deeper files."""
+        is_unlisted = path not in self._earlier.files
+        is_too_deep = is_unlisted and len(self._earlier.files) >= limits.FILE_SET_ENTRIES
+        return (is_too_deep or is_bytecode_or_metadata(path)) and self._updater.is_written(path)
 
-def _changed_paths(earlier: ImageFiles, new: Mapping[str, Stamp]) -> list[str]:
-    """Return the paths at which two images differ, each folder before its contents."""
-    paths = {*earlier.arriving, *(earlier.files.keys() ^ new.keys())}
-    for path in earlier.files.keys() & new.keys():
-        if earlier.files[path].version != new[path].version:
-            paths.add(path)
-    return sorted(paths)
+    def _is_same(self, path: str) -> bool:
+        return self._source.is_same(path, self._top / path, self._check)
 
+    def _going(self, dropped: Iterable[str]) -> list[str]:
+        """Return the paths to delete among those that the new image lacks.
 
-def _is_replaceable(
-    top: Path, path: str, sent: SentFiles, earlier: ImageFiles, new: Mapping[str, Stamp]
-) -> bool:
-    if path in sent.files:
-        return False
-    if path in earlier.arriving:
-        return True
-    there = stamp_at(top, path)
-    # A build omits a download that is there, and may have one that a job has deleted since.
-    if path in earlier.downloads and (there is None or path not in new):
-        return False
-    return there is None or sent.find(path, there) is not None
+        A written file stays, and so does its stamp, in case the earlier image returns.
+        """
+        downloads, going = self._sent.downloads or Downloads(), []
+        for path in dropped:
+            if path in downloads.own:  # a build omits it because it is here
+                self._received.pop(path, None)
+            elif not self._updater.is_written(path):
+                going.append(path)
+        return going
 
+    def _copy(self, paths: Collection[str]) -> None:
+        for path in paths:
+            self._updater.clear_way(path, self._new[path])
+        wanted = {*paths, *(folders_of(paths) & self._new.keys())}
+        copied = {path: self._new[path] for path in wanted if stamp_at(self._top, path) is None}
+        if earlier := self._earlier.files:
+            copied = {path: _renewed(stamp, earlier.get(path)) for path, stamp in copied.items()}
+        self._source.copy(copied, self._check)
+        self._received |= copied
 
-def _remove_outdated(top: Path, paths: list[str], new: Mapping[str, Stamp], check: Check) -> None:
-    for path in reversed(paths):
-        check()
-        there = stamp_at(top, path)
-        stays_a_folder = there == FOLDER and new.get(path) == FOLDER
-        if there is not None and not stays_a_folder:
-            remove_entry(top / path, is_a_folder=there == FOLDER)
-
-
-def _with_room(top: Path, paths: Iterable[str], new: Mapping[str, Stamp]) -> set[str]:
-    """Return the new entries that nothing is in the way of, and the missing folders above them."""
-    free = set()
-    for path in paths:
-        if path not in new or stamp_at(top, path) is not None:
-            continue
-        above = {folder: stamp_at(top, folder) for folder in folders_of([path]) & new.keys()}
-        if set(above.values()) <= {None, FOLDER}:
-            free.add(path)
-            free.update(folder for folder, there in above.items() if there is None)
-    return free
+    def _record(self, image: ImageFiles) -> None:
+        self._check()
+        commit(self._top.parent, replace(self._sent, image=image))
 
 
 def _renewed(stamp: Stamp, earlier: Stamp | None) -> Stamp:
@@ -137,30 +145,7 @@ def _renewed(stamp: Stamp, earlier: Stamp | None) -> Stamp:
     return stamp._replace(modified_ns=now_ns)
 
 
-def _version_only(stamp: Stamp) -> Stamp:
-    """Return the stamp of a file that wasn't copied. No file on the disk has it."""
-    return stamp if stamp == FOLDER else stamp._replace(size_bytes=_NO_SIZE)
-
-
 def _outermost(files: Mapping[str, Stamp]) -> dict[str, Stamp]:
     """Bound the list, which the node reads too. Deeper files then count as written by the job."""
     paths = heapq.nsmallest(limits.FILE_SET_ENTRIES, files, key=lambda path: path.count("/"))
     return {path: files[path] for path in paths}
-
-
-def kept_notices(kept: Kept) -> Iterator[Notice]:
-    """Yield the warnings of a resumed job."""
-    if paths := kept.sent:
-        yield Notice(
-            "image_files_not_updated",
-            f"the image has a new version of {named_paths(paths)}, but the files that you sent "
-            "win over the image's",
-            "--send replaces them",
-        )
-    if paths := kept.written:
-        yield Notice(
-            "image_files_not_updated",
-            f"the resume kept the job's own {named_paths(paths)}, because an image's files never "
-            "replace files that the job wrote",
-            "to get the image's versions, start a new job",
-        )

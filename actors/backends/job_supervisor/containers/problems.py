@@ -6,12 +6,13 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from actors.model.build import NOT_BUILT
+
 NO_ANSWER: Final = "the container engine is not responding; check that it is running on this node"
 ENGINE_STOPPED: Final = "the container engine stopped while it ran"
 DISPLACED: Final = "another node took the place of this node, and stopped the container"
 REMOVED: Final = "the container was removed outside JobD"
 NOT_STARTED: Final = "the container can't be started"
-_NOT_BUILT: Final = "the image can't be built"
 NO_PODMAN_SECRETS: Final = (
     "a build on Podman gets no secrets, because Podman would put them among the files that `COPY` "
     "can take; build on a node with Docker, or push the image and name it in `image`"
@@ -172,18 +173,18 @@ def failed_build(last_lines: Sequence[str]) -> CannotStartError:
         cause = f"…{cause[-_CAUSE_CHARS:]}"
     error = _build_error(cause)
     if remedy := _remedy_for_secret(cause):
-        return CannotStartError(f"{_NOT_BUILT}: {cause}; {remedy}", error.reason)
+        return CannotStartError(f"{NOT_BUILT}: {cause}; {remedy}", error.reason)
     return error
 
 
 def _build_error(cause: str) -> CannotStartError:
-    failure = f"{_NOT_BUILT}: {cause}"
+    failure = f"{NOT_BUILT}: {cause}"
     if _FAILED_STEP.search(cause):  # a retry may help, because many steps download something
         return CannotStartError(f"{failure}; the job's log has the output of that step")
     if _MISSING_SOURCE.search(cause):
         remedy = "check that the file is in the build's folder, and that it wasn't left out"
         return CannotStartError(f"{failure}; {remedy}", "image")
-    explained = cannot(_NOT_BUILT, cause)
+    explained = cannot(NOT_BUILT, cause)
     if explained.reason == "spawn":  # those remedies are for containers
         return CannotStartError(failure)
     return explained

@@ -15,16 +15,14 @@ from msgspec.structs import replace
 
 from actors.backends.job_files.sent_files import FOLDER, SentFiles, commit, read_sent, stamp_at
 from actors.backends.job_supervisor.containers.engine import Handle, Image
-from actors.backends.job_supervisor.containers.image_files import (
-    Kept,
-    kept_notices,
-    update_from_image,
-)
+from actors.backends.job_supervisor.containers.image_files import ImageUpdate
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.start import Start
 from actors.backends.job_supervisor.containers.work import WORK, files_of, is_within, normal_path
+from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
+from actors.errors import Conflict
 from actors.model.notice import Notice
 
 ROOT: Final = "0"  # by number, because an image may have no list of users
@@ -80,7 +78,7 @@ class JobFolder:
         mounts = []
         if directory := self._replaced_directory(start):
             self._refuse_files_in(directory)
-            self._update(directory)
+            self._update(directory, start)
             mounts = [Volume(str(self._top), directory, is_own=True), *self._volumes_in(directory)]
         if self._sent.start != start.directory:
             self._record(replace(self._sent, start=start.directory))
@@ -135,28 +133,27 @@ class JobFolder:
                 "files",
             )
 
-    def _update(self, directory: str) -> None:
+    def _update(self, directory: str, start: Start) -> None:
         image, copied = self._image, self._sent.image
         if copied is not None and (copied.id, copied.directory) == (image.id, directory):
             return
-        if copied is None and self._marker.exists():
-            if self._marker.read_text() == image.id:
-                return
-            text = (
-                f"the image has changed, but an earlier release of JobD filled {directory}, so all "
-                "files there count as changed by the job, and only new files are added"
-            )
-            self._warn(
-                Notice("image_files_not_updated", text, "to run the new code, start a new job")
-            )
+        if copied is None and self._marker.exists() and self._marker.read_text() == image.id:
+            return
+        artifacts = self._work.artifacts if self._work else ()
+        results = Patterns(posixpath.join(start.directory, path) for path in artifacts)
+
+        def is_result(path: str) -> bool:
+            return results.covers(f"{directory}/{path}".lstrip("/"))
+
         with self._handle.image_folder(image, directory, self._top) as source:
-            kept = update_from_image(self._top, source, image.id, directory, self._check)
+            update = ImageUpdate(self._top, source, directory, self._check)
+            try:
+                notices = update.run(image.id, is_result)
+            except Conflict as error:
+                raise CannotStartError(error.message, "files") from None
         self._marker.write_text(image.id)
         self._sent = read_sent(self._top.parent)
-        self._report(kept)
-
-    def _report(self, kept: Kept) -> None:
-        for notice in kept_notices(kept):
+        for notice in notices:
             self._warn(notice)
 
     def _volumes_in(self, directory: str) -> Iterator[Volume]:

@@ -10,15 +10,12 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from actors.backends.engines.owners import Changes, open_to_all
-from actors.backends.job_supervisor.containers.image_files import Kept
 from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.job_supervisor.containers.resumable import ROOT, JobFolder
 from actors.backends.job_supervisor.containers.start import Start
 from actors.backends.job_supervisor.containers.volumes import chosen_mounts
 from actors.backends.job_supervisor.containers.work import WORK, is_within, normal_path
 from actors.core.files.kept import workspace_named
-from actors.core.files.work_port import is_bytecode_or_metadata
-from actors.core.job.files.workspace_notices import image_conflict_notice
 from actors.core.supervisor.launch import Launch, Volume
 
 
@@ -45,7 +42,7 @@ class WorkspaceFolder(JobFolder):
         if directory == WORK and not self._handle.reads_any_path:
             return []
         self._refuse_files_in(directory)
-        self._update(directory)
+        self._update(directory, start)
         if directory == WORK:  # the node has mounted it there
             return []
         return [Volume(str(self._top), directory, is_own=True), *self._volumes_in(directory)]
@@ -71,8 +68,3 @@ class WorkspaceFolder(JobFolder):
             )
         with self._handle.image_folder(self._image, WORK, directory) as engine:
             engine.change_access(directory, changes)
-
-    def _report(self, kept: Kept) -> None:
-        """Say nothing of your own files and downloads, which a build usually has copies of."""
-        if paths := [path for path in kept.outdated if not is_bytecode_or_metadata(path)]:
-            self._warn(image_conflict_notice(paths))

@@ -38,7 +38,6 @@ _REMEDIES: Final = {
     "uncopied_checkpoint": "until that changes, losing its node would lose its latest saves",
     "unmatched_artifacts": CHECK_THE_PATH,
     "unmoved_checkpoint": "`jobctl job why ID` shows what the job waits for",
-    "unreplaced_files": "to use your version, start a new job instead",
     "unwritten_artifacts": CHECK_THE_PATH,
 }
 _ABOUT_ARTIFACTS: Final = ("stranded_artifacts", "unwritten_artifacts")

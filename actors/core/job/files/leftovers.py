@@ -78,15 +78,6 @@ class Tally:
         return tuple(map(shown_path, paths))
 
 
-def unreplaced_notice(paths: Sequence[str]) -> Notice:
-    """Return the notice about sent files that the job had written itself."""
-    return Notice(
-        "unreplaced_files",
-        f"the resume kept the job's own {named_paths(paths)}, because sent files never replace "
-        "files that the job wrote",
-    )
-
-
 def stranded_notice(job_id: str, n: int, paths: Sequence[str]) -> Notice:
     """Return the notice about artifacts whose newest version is in an earlier attempt's folder."""
     return Notice(

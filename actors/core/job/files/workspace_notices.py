@@ -27,16 +27,6 @@ def missing_notice(paths: Sequence[str]) -> Notice:
     )
 
 
-def image_conflict_notice(paths: Sequence[str]) -> Notice:
-    """Return the notice about files that both a job and a new image have changed."""
-    return Notice(
-        "image_files_not_updated",
-        f"the image has a new version of {named_paths(paths)}, but the workspace keeps the version "
-        "that a job wrote",
-        "to get the image's version, delete the job's with `jobctl workspace delete DIR PATH`",
-    )
-
-
 def moved_notice(old_path: str, new_path: str) -> Notice:
     """Return the notice about a workspace whose path has changed."""
     return Notice(

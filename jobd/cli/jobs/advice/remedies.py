@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from actors.core.text.artifact_paths import relative_only
 from actors.errors import JobdError
+from actors.model.build import NOT_BUILT
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, jobctl_line
 from jobd.cli.base.resumed_job import has_checkpoint
@@ -19,7 +20,7 @@ from jobd.cli.jobs.advice.missing_packages import end_of_log, missing_packages_a
 from jobd.cli.jobs.advice.missing_program import missing_program_advice
 from jobd.cli.jobs.advice.old_paths import old_path_advice
 from jobd.cli.jobs.advice.typed_line import TypedLine
-from jobd.cli.jobs.advice.unsent_download import unsent_download_advice
+from jobd.cli.jobs.advice.unsent_download import omitted_download_advice, unsent_download_advice
 
 _OF_COMMAND: Final = ("exit", "fail_fast", "spawn", "tasks")  # the reasons that blame the command
 _NO_ROOM: Final = re.compile("No space left on device|disk is full")
@@ -42,6 +43,8 @@ def remedies(
         if typed:
             yield missing_program_advice(client, job, typed)
         yield _empty_start_advice(job["spec"])
+    if typed and job["state"] == "failed" and job["detail"].startswith(NOT_BUILT):
+        yield omitted_download_advice(client, job, typed)
     if job["state"] == "failed":
         yield old_path_advice(client, job)
     if is_resumable:

@@ -9,12 +9,13 @@ from __future__ import annotations
 import hashlib
 import io
 import posixpath
+import stat
 import tarfile
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from itertools import starmap
 from pathlib import Path
-from typing import IO, Final
+from typing import IO, Final, NamedTuple
 
 from docker.api.client import APIClient
 from requests.exceptions import HTTPError
@@ -38,6 +39,13 @@ from actors.core.files.work_port import Check
 from actors.folders.archives import TAR_END
 
 _VERSION_CHARS: Final = 24
+
+
+class _Header(NamedTuple):
+    mode: int
+    user: int
+    group: int
+    target: str
 
 
 def has_any_file(client: APIClient, container: str, paths: Sequence[str]) -> bool:
@@ -64,6 +72,7 @@ class DockerImageFolder:
         self._reader = reader
         self._writer = writer
         self._originals: dict[str, str] = {}  # of hard links
+        self._versions: dict[str, tuple[_Header, str]] = {}  # of the members that have data
         self._open = ExitStack()
 
     def close(self) -> None:
@@ -80,9 +89,21 @@ class DockerImageFolder:
                 original = self._originals[member.name] = "/".join(names_of(member.linkname))
                 stamps[member.name] = stamps[original]
             else:
-                version = _version_of(member, data)
+                header = _Header(member.mode, member.uid, member.gid, member.linkname)
+                version = _version_of(header, data, check)
+                self._versions[member.name] = header, version
                 stamps[member.name] = Stamp(member.size, int(member.mtime) * 10**9, version)
         return stamps
+
+    def is_same(self, path: str, file: Path, check: Check) -> bool:
+        """Return whether a file has the contents of an entry that `stamps` has returned."""
+        header, version = self._versions[self._originals.get(path, path)]
+        with suppress(OSError):
+            if header.target or not stat.S_ISREG(file.lstat().st_mode):
+                return str(file.readlink()) == header.target
+            with file.open("rb") as data:
+                return _version_of(header, data, check) == version
+        return False
 
     def _volumes(self) -> Iterator[str]:
         """Yield the image's volumes in the directory. The image itself may lack these folders."""
@@ -141,9 +162,10 @@ class DockerImageFolder:
                     yield member, data or io.BytesIO()
 
 
-def _version_of(member: tarfile.TarInfo, data: IO[bytes]) -> str:
+def _version_of(header: _Header, data: IO[bytes], check: Check) -> str:
     """Identify a file without its time, which a build may renew or set to a constant."""
-    digest = hashlib.sha256(ascii((member.mode, member.uid, member.gid, member.linkname)).encode())
+    digest = hashlib.sha256(ascii(tuple(header)).encode())
     while piece := data.read(PIECE_BYTES):
+        check()
         digest.update(piece)
     return digest.hexdigest()[:_VERSION_CHARS]
