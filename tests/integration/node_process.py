@@ -19,6 +19,7 @@ from actors import limits
 from actors.backends.job_supervisor.endpoint import socket_path, used_seats
 from actors.backends.machine.proc import name_of
 from actors.core.spec.job_types import JOB_TYPES
+from jobd.system.machine import MACHINE_HEADER, this_machine
 from jobd.system.process_tree import below
 from tests.support.forking.commands import NODE, forked, kill_with_history, pid_of_fork
 
@@ -209,6 +210,7 @@ class NodeProcess:
             headers={
                 "Authorization": f"Bearer {self.token}",
                 "Content-Type": "application/json",
+                MACHINE_HEADER: this_machine(),
                 **(headers or {}),
             },
         )

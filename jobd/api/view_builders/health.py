@@ -7,6 +7,7 @@ from actors.core.health.assess import schedule_of
 from actors.core.health.failed_days import failed_advice
 from actors.core.health.skipped_days import backfill_advice
 from actors.core.job.usual_node.nodes import all_nodes
+from actors.core.places.parts import parts_of
 from actors.core.places.where import home_of
 from actors.core.store.view import View
 from actors.core.trigger.health_subject import subject_of
@@ -55,9 +56,10 @@ def _failed_work(failure: SeparateFailure) -> FailedWork:
 
 
 def _usual_node(view: View, subject: str) -> str | None:
-    """A lone node has all saved work, which matters only once another node joins."""
+    """A lone node has all saved work, which is news only if the work names its machine."""
     home = home_of(view, subject)
-    return name_of(view, home) if home and all_nodes(view) != [home] else None
+    is_plain = all_nodes(view) == [home] and not any(part.sign for part in parts_of(view, subject))
+    return name_of(view, home) if home and not is_plain else None
 
 
 def state_of_started(view: View, key: str, started: str) -> str | None:

@@ -214,7 +214,7 @@ def test_each_day_runs_or_is_named_with_its_backfill(
 def test_the_recovery_names_the_days_and_status_keeps_them_for_a_week(served, jobctl):
     cluster = Cluster(served, jobctl)
     cluster.suffer("worker away")
-    assert f"for node {cluster.node.name}, which is away" in cluster.alerts[0]
+    assert f"its node {cluster.node.name} is away" in cluster.alerts[0]
     cluster.look()
     skipped = cluster.without_a_run()
     cluster.pass_hours(12)
