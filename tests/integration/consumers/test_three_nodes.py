@@ -23,7 +23,14 @@ def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
         owner, other, third = sorted(three.nodes, key=lambda node: ids[node.name] != owner_id)
         for node in (other, third):
             owner.call("POST", f"/nodes/{ids[node.name]}/cordon")
-        consume(owner, "orders", {"batch_size": 4}, shell=shell, retry={"max_attempts": 1})
+        consume(
+            owner,
+            "orders",
+            {"batch_size": 4},
+            shell=shell,
+            retry={"max_attempts": 1},
+            placement={"spread": True},
+        )
         until(lambda: ledger.exists() and ledger.read_text().count("\n") == 4)
         owner.call("POST", f"/nodes/{ids[other.name]}/uncordon")
         owner.lose_power()
