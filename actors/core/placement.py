@@ -42,7 +42,7 @@ from actors.core.supervisor.pools.settings import KINDS
 from actors.model.devices import NodeDevices
 from actors.model.gpu import GpuGrant, GpuWorker
 from actors.model.resources import Resources
-from actors.model.spec import JobSpec
+from actors.model.spec import JobSpec, Placement
 from actors.model.trigger import ServerJob
 from actors.model.wait import Cap, Wait
 
@@ -118,6 +118,17 @@ def without_slot(spec: JobSpec) -> JobSpec:
 def takes_slot(spec: JobSpec) -> bool:
     """Return whether a job counts against the slots of its node."""
     return type(spec.server) is not _AwaitedServer
+
+
+class _Among(Placement, frozen=True):
+    """Limits a job to the nodes that have its volume. It is never stored."""
+
+    nodes: tuple[str, ...] = ()
+
+
+def among(spec: JobSpec, nodes: tuple[str, ...]) -> JobSpec:
+    """Return the spec of a job without a placement, as it is placed while it needs these nodes."""
+    return replace(spec, placement=_Among(nodes=nodes))
 
 
 class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
@@ -483,6 +494,8 @@ def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
     if spec.placement.node not in (None, node.node, node.name):
         text = f"the job is pinned to node {spec.placement.node}"
         reasons.append(Reason("node", text, True))
+    if type(spec.placement) is _Among and node.node not in spec.placement.nodes:
+        reasons.append(Reason("volume", "the node doesn't have the job's volume", True))
     for label, wanted in sorted(spec.placement.labels.items()):
         if node.labels.get(label) != wanted:
             text = f"needs label {label}={wanted}, has {node.labels.get(label, 'none')}"
@@ -521,6 +534,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.build is None,
         spec.gpu and gpu_worker_kind(spec),
         caller_of(spec),
+        type(spec.placement) is _Among and spec.placement.nodes,
         *where,
     )
 

@@ -55,6 +55,7 @@ from actors.model.token import RevokedToken, Token
 from actors.model.topic import Cursor, Grant, Group, Topic
 from actors.model.trigger import TriggerRecord
 from actors.model.usual_node import UsualNode
+from actors.model.volume import VolumeNodes
 from actors.model.worker_starts import WorkerStarts
 from actors.model.workspace import Workspace
 
@@ -127,6 +128,7 @@ RECORD_TYPES: Final[dict[str, Any]] = {
     "trigger": TriggerRecord,
     "uptime": Uptime,
     "usual": UsualNode,
+    "volume": VolumeNodes,
     "wait": TriggerRecord,
     "webhook": str,
     "workspace": Workspace,

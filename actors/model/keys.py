@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from actors.model.topic import Cursor, Grant, Group, Topic
     from actors.model.trigger import TriggerRecord
     from actors.model.usual_node import UsualNode
+    from actors.model.volume import VolumeNodes
     from actors.model.worker_starts import WorkerStarts
     from actors.model.workspace import Workspace
 
@@ -123,6 +124,7 @@ TOPICS: Final[Key[Topic]] = "topic/"
 TRIGGERS: Final[Key[TriggerRecord]] = "trigger/"
 UPTIMES: Final[Key[Uptime]] = "uptime/"
 USUAL_NODES: Final[Key[UsualNode]] = "usual/"
+VOLUMES: Final[Key[VolumeNodes]] = "volume/"
 WAITS: Final[Key[TriggerRecord]] = "wait/"
 WORKSPACES: Final[Key[Workspace]] = "workspace/"
 
@@ -243,6 +245,11 @@ def custody(job_id: str) -> Key[Custody]:
 def workspace(workspace_id: str) -> Key[Workspace]:
     """A project's lasting folder."""
     return f"workspace/{workspace_id}"
+
+
+def volume(scope: str, name: str) -> Key[VolumeNodes]:
+    """The nodes that have a named volume."""
+    return f"volume/{scope}/{name}"
 
 
 def cache_name(name: str) -> Key[str]:

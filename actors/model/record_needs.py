@@ -13,6 +13,7 @@ from actors.model.level import FLOOR
 from actors.model.pipeline import Definition, PipelineSpec
 from actors.model.saved_place import PLACE_SCHEMA, SavedPlace
 from actors.model.spec import JobSpec
+from actors.model.volume import VOLUME_SCHEMA, VolumeNodes
 from actors.model.workspace import CONTAINER_SCHEMA
 
 
@@ -44,6 +45,7 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Definition: lambda head: max(head.schema, FLOOR),
     Deploy: _schema_of_deploy,
     SavedPlace: lambda _: PLACE_SCHEMA,
+    VolumeNodes: lambda _: VOLUME_SCHEMA,
     HealthRecord: lambda health: NEWEST_ARTIFACTS_SCHEMA if health.artifacts_ms else FLOOR,
     JobSpec: lambda spec: DEFAULTS_SCHEMA if missing_codes(spec) else schema_of_spec(spec),
 }

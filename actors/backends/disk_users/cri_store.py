@@ -54,9 +54,13 @@ class CriStore:
         with self._client() as client:
             client.remove_image(f"sha256:{image.id}")
 
+    def volume_names(self) -> list[str]:
+        """List the names of the volumes."""
+        return [each.name for each in self._volumes.glob("*")]
+
     def volumes(self) -> list[Stored]:
         """List the volumes."""
-        return [Stored(each.name, 0) for each in self._volumes.glob("*")]
+        return [Stored(name, 0) for name in self.volume_names()]
 
     def sizes(self) -> dict[tuple[str, str], int]:
         """Measure the volumes."""

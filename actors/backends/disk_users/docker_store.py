@@ -67,6 +67,11 @@ class DockerStore:
         for name in image.tags or [image.id]:
             self._call("DELETE", f"/images/{quote(name, safe='/:@')}")
 
+    def volume_names(self) -> list[str]:
+        """List the names of the volumes, except those of attempts."""
+        names = (each["Name"] for each in self._call("GET", "/volumes").get("Volumes") or ())
+        return [name for name in names if not _OF_AN_ATTEMPT.fullmatch(name)]
+
     def volumes(self) -> list[Stored]:
         """List the volumes."""
         users = {
@@ -74,8 +79,7 @@ class DockerStore:
             for user, each in self._containers()
             for mount in each.get("Mounts") or ()
         }
-        names = (each["Name"] for each in self._call("GET", "/volumes").get("Volumes") or ())
-        return [Stored(e, 0, users.get(e, "")) for e in names if not _OF_AN_ATTEMPT.fullmatch(e)]
+        return [Stored(name, 0, users.get(name, "")) for name in self.volume_names()]
 
     def sizes(self) -> dict[tuple[str, str], int]:
         """Measure the volumes, the containers and the build cache."""

@@ -33,6 +33,9 @@ class EngineStore(Protocol):
     def remove_image(self, image: Stored) -> None:
         """Delete an image with all of its tags."""
 
+    def volume_names(self) -> list[str]:
+        """List the names of the volumes, which is cheap."""
+
     def volumes(self) -> list[Stored]:
         """List the volumes, without their sizes."""
 

@@ -15,6 +15,7 @@ from actors.core.files.volumes import CACHES, VOLUME_PREFIX, linked_volumes
 from actors.core.supervisor.isolation import ISOLATED_HOME
 from actors.errors import InvalidInput
 from actors.model.spec import JobSpec
+from actors.model.volume import ISOLATED, USER
 
 
 class _Home(NamedTuple):
@@ -56,12 +57,27 @@ class HomeVolumes:
                 (top / target).parent.mkdir(parents=True, exist_ok=True)
                 (top / target).symlink_to(path)
 
+    def names(self, scope: str) -> list[str]:
+        """Return the names of the volumes in a scope. Raises OSError."""
+        user = scope.removeprefix(USER) if scope.startswith(USER) else None
+        try:
+            home = self._find_home(user, is_isolated=scope == ISOLATED)
+            names = [each.name for each in (home.path / CACHES).iterdir()]
+        except (FileNotFoundError, NotADirectoryError, RuntimeError):  # the last: it has no home
+            return []
+        return [e.removeprefix(VOLUME_PREFIX) for e in names if e.startswith(VOLUME_PREFIX)]
+
     @refusing("the job's home")
     def _home_of(self, spec: JobSpec) -> _Home:
-        if spec.isolated or self._isolates_all:
-            self._isolated_home.mkdir(0o700, parents=True, exist_ok=True)
+        home = self._find_home(spec.user, is_isolated=spec.isolated)
+        if home.path == self._isolated_home:
+            home.path.mkdir(0o700, parents=True, exist_ok=True)
+        return home
+
+    def _find_home(self, name: str | None, *, is_isolated: bool) -> _Home:
+        if is_isolated or self._isolates_all:
             return _Home(self._isolated_home, is_trusted=False)
-        if (user := _other_user(spec.user)) is not None:
+        if (user := _other_user(name)) is not None:
             return _Home(Path(user.pw_dir), is_trusted=False, owner=user)
         return _Home(Path.home(), is_trusted=True)
 

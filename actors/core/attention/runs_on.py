@@ -9,10 +9,10 @@ from typing import Final
 from actors.core.cluster.node_names import name_of
 from actors.core.job.usual_node.nodes import all_nodes
 from actors.core.job.usual_node.part import Part
+from actors.core.job.volumes.records import named_volumes
 from actors.core.places.syntax import syntax_of
 from actors.core.places.where import Place, places_of
 from actors.core.store.view import View
-from actors.core.supervisor.volume import is_name, volumes_of
 from actors.core.text.amounts import first_few
 from actors.core.text.placement_advice import with_advice
 from actors.model import keys
@@ -79,16 +79,9 @@ def _caveat(places: Sequence[Place]) -> str:
         is_elsewhere = "pool" in place.part.placement or place.home or place.is_open
         if is_elsewhere or len(place.nodes) < 2:
             continue
-        if volume := _named_volume(place.part):
-            return f", so its volume {volume} differs from node to node"
+        if place.part.spec and (volumes := named_volumes(place.part.spec)):
+            return f", so its volume {keys.last(volumes[0])} differs from node to node"
     return ""
-
-
-def _named_volume(part: Part) -> str:
-    sources = (
-        volume.get("source") for volume in volumes_of(part.spec.backend if part.spec else {})
-    )
-    return next((source for source in sources if isinstance(source, str) and is_name(source)), "")
 
 
 def _names(parts: Sequence[Part]) -> str:

@@ -19,6 +19,7 @@ Rules:
 - The claim of a call by name checks `at(app/<name>)`, so no call starts on an outdated version.
 - The claim of a workspace's run checks `at(workspace)`, so only the run whose turn it is starts.
 - The claim of saved work that has yet to get its node stores that node, and checks `at(place)`.
+- A claim that brings a named volume to its node records that, and checks the volume's record.
 
 A finish and the claim behind it stay separate transactions, because cancelling either job would
 otherwise undo the other job's step.
@@ -41,6 +42,8 @@ from actors.core.job.finish import Ending
 from actors.core.job.states import move
 from actors.core.job.usual_node.ties import Tie, tie_of
 from actors.core.job.usual_node.waits import settled_by, wait_of
+from actors.core.job.volumes.records import created_by_claim
+from actors.core.job.volumes.waits import volume_wait
 from actors.core.job.waiting import permits
 from actors.core.job.work import Work, is_queued, load, put
 from actors.core.records.content import combined
@@ -109,6 +112,8 @@ def claim(
         state = at_claim(view, work, node, is_fresh=fresh is not None)
     if tie is not None:
         state = combined(state, settled_by(view, tie, node))
+    if "volumes" in work.spec.backend:
+        state = combined(state, created_by_claim(view, work.spec, node))
     fresh = fresh or start_after_pool_loss(view, work, node, n)
     warned = _with_warning(work, record, fresh)
     ops = [*warned, *state.ops, put(attempt, held), *(put(*each) for each in taken.items())]
@@ -166,6 +171,8 @@ def _obstacle(
         return Wait("checkpoint", "another node has its checkpoint")
     if tie and (bound := wait_of(view, work, tie, now_ms)) and bound.node != node:
         return Wait("usual_node", "it waits for its node")
+    if (volume := volume_wait(view, work, now_ms)) and node not in volume.nodes:
+        return Wait("volume", "another node has its volume")
     if full := permits.first_full(view, work.spec):
         return Wait("concurrency", f"key {full.key}: all {full.max} permits are in use")
     if work.spec.local_gpu is not None and not gpus:

@@ -65,10 +65,12 @@ from actors.core.job.stopping.stop_reasons import (
     cancel_text,
 )
 from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.volumes.waits import wait_for_volume
 from actors.core.job.waiting import retry
 from actors.core.job.waiting.poll import after_check, is_unmet_check
 from actors.core.job.work import Work, brief, load, part_of, put
 from actors.core.metrics.series import continued
+from actors.core.placement import among
 from actors.core.python.durable import REPLAY
 from actors.core.records.content import Change, combined
 from actors.core.spec.job_types import JOB_TYPES
@@ -212,6 +214,8 @@ def loss_due_at(view: View, attempt_key: Key[Attempt]) -> int | None:
         return None if wait_ms is None else since_ms + wait_ms
     tie = tie_of(view, work.job, work.spec)
     spec = pinned(work.spec, required_node(view, work) or (tie.node if tie else ""))
+    if tie is None and (volume := wait_for_volume(view, work.job, spec)):
+        spec = among(spec, volume.nodes)
     if awaited_by(view, attempt_key):  # the lost node has nothing that is worth a wait
         spec = replace(work.spec, checkpoint=None)
     if work.stopping:

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from actors.core.cluster.availability import cordoned
 from actors.core.job.usual_node.nodes import all_nodes, current, is_voter, work_node
 from actors.core.job.usual_node.part import Part
+from actors.core.job.volumes.records import best_stocked
 from actors.core.store.view import View
 from actors.model.saved_place import ANY_NODE, FIRST_NODE, SavedPlace, Saver, WorkNode
 
@@ -117,7 +118,12 @@ class _Table:
             return ANY_NODE
         if not fitting or part.is_special or (main.id and part.is_step):
             return FIRST_NODE
-        return self._nearest(fitting)
+        return self._nearest(self._with_volume(part, fitting) or fitting)
+
+    def _with_volume(self, part: Part, fitting: list[str]) -> list[str]:
+        """Return the nodes that have a part's volume, but no cordoned one while another fits."""
+        takers = [node for node in fitting if not cordoned(self._view, node)] or fitting
+        return best_stocked(self._view, part.spec, takers) if part.spec else []
 
     def _of_your_machine(self, part: Part, fitting: list[str]) -> WorkNode:
         nearest = self._nearest(fitting)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import Any, Final
 
 from actors.core import placement
 from actors.core.cluster.hold import hold_text
@@ -19,6 +19,7 @@ from actors.core.job.files.workspace import awaited_run, unfinished_runs, worksp
 from actors.core.job.stopping.displace import MACHINE_OWNER
 from actors.core.job.usual_node.nodes import absence_of, other_nodes
 from actors.core.job.usual_node.waits import usual_wait
+from actors.core.job.volumes.waits import VolumeWait, volume_wait
 from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work
 from actors.core.placement import NodeRoom
@@ -41,6 +42,8 @@ from actors.model.spec import Concurrency, JobSpec
 Planned = Callable[[Work], list[dict[str, Any]]]
 Ahead = Callable[[str, int], int | None]
 
+_OF_ALL_NODES: Final = ("no_room", "no_node", "node_away")
+
 
 def work_obstacles(
     view: View, work: Work, nodes: Sequence[NodeRoom], ahead: Ahead, planned: Planned, now_ms: int
@@ -56,6 +59,8 @@ def work_obstacles(
         reasons = _with_usual_node(view, work, usual, reasons)
     elif not is_starting and bound is not None and bound.holds(now_ms):
         reasons = _with_checkpoint_wait(view, work, nodes, bound, reasons)
+    elif not is_starting and (volume := volume_wait(view, work, now_ms)):
+        reasons = _with_volume(view, work, volume, reasons)
     record = work.record
     is_requeued = record.state == "pending" and record.reason
     if is_requeued and record.displaced_by in ("", MACHINE_OWNER):  # else its sentence says so
@@ -120,13 +125,26 @@ def _with_usual_node(
     view: View, work: Work, bound: Bound, reasons: list[dict[str, Any]]
 ) -> list[dict[str, Any]]:
     """Replace the reasons that speak of all nodes, of which only one may run the job."""
-    others = _without(reasons, "no_room", "no_node", "node_away")
+    others = _without(reasons, *_OF_ALL_NODES)
     if others == reasons or not other_nodes(view, bound.node, work.spec):
         return reasons
     text = f"waiting for its node {name_of(view, bound.node)}"
     if absence := absence_of(view, bound.node):
         text += f", which {absence}"
     return [new_reason("usual_node", text, node=bound.node), *others]
+
+
+def _with_volume(
+    view: View, work: Work, wait: VolumeWait, reasons: list[dict[str, Any]]
+) -> list[dict[str, Any]]:
+    """Like `_with_usual_node`, for the nodes that have a job's volume."""
+    if (others := _without(reasons, *_OF_ALL_NODES)) == reasons:
+        return reasons
+    text = (
+        f"waiting for {wait.text(view)}; to start it on another node with an empty volume, run "
+        f"`jobctl job update {work.job_id} --node NODE`"
+    )
+    return [new_reason("volume", text, nodes=list(wait.nodes)), *others]
 
 
 def spec_obstacles(

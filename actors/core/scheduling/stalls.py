@@ -23,8 +23,9 @@ from actors import limits
 from actors.core.job.display.display_name import named
 from actors.core.job.files.checkpoint_wait import pinned
 from actors.core.job.usual_node.waits import usual_wait
+from actors.core.job.volumes.waits import volume_wait
 from actors.core.job.work import Work
-from actors.core.placement import NodeRoom, feasible, fits
+from actors.core.placement import NodeRoom, among, feasible, fits
 from actors.core.python.function_name import function_of
 from actors.core.scheduling.call_order import is_capped
 from actors.core.scheduling.kept_room import (
@@ -131,6 +132,8 @@ class Stalls:
         """Return the idle nodes that could run a job. Saved work never leaves its node."""
         bound = usual_wait(self._view, work, self._now_ms)
         spec = pinned(work.spec, bound.node) if bound else work.spec
+        if (volume := volume_wait(self._view, work, self._now_ms)) and not volume.fails_over:
+            spec = among(spec, volume.nodes)
         return [idle for idle in self._idle_rooms if fits(spec, idle)]
 
     def _kept(self, work: Work, waiters: Sequence[Waiter], *, is_final: bool) -> Kept | None:

@@ -21,6 +21,7 @@ from actors.core.job.files.file_sets import Holders, holders_for
 from actors.core.job.files.workspace import awaited_run
 from actors.core.job.usual_node.ties import may_be_tied, tie_of
 from actors.core.job.usual_node.waits import usual_wait
+from actors.core.job.volumes.waits import keys_behind_wait, volume_wait, wait_for_volume
 from actors.core.job.waiting.permits import first_full, hash_of, is_full
 from actors.core.job.waiting.priority import DEFAULT, URGENT, raising_attempt, rank_of
 from actors.core.job.work import Work, is_queued, load, open_jobs, peek_spec
@@ -28,6 +29,7 @@ from actors.core.placement import (
     Candidate,
     NodeRoom,
     Shape,
+    among,
     fits,
     keeps_until_ms,
     shape_of,
@@ -50,6 +52,7 @@ from actors.model.keys import Key
 from actors.model.spec import JobSpec
 
 _WINDOW: Final = 256  # entries looked at in one pass
+_DISK_CHECK_MS: Final = 30_000  # the scheduler doesn't follow the health of other nodes' disks
 _PLACES: Final = ("place", "usual")
 _ANYWHERE: Final = Holders()
 
@@ -190,7 +193,8 @@ class WaitingWork:
         if record.state == "waiting":
             place_ms = self._now_ms()
         waits = Pending(*work_of(key), priority, place_ms, tie)
-        if not binds_later and (spec.checkpoint is not None or may_be_tied(job, spec)):
+        has_state = spec.checkpoint is not None or "volumes" in spec.backend
+        if not binds_later and (has_state or may_be_tied(job, spec)):
             spec = self._bind(key, record, job, spec)
         if job.is_awaited:
             self.awaited[key], spec = waits, without_slot(spec)
@@ -204,7 +208,7 @@ class WaitingWork:
             self._children[key] = waits
 
     def _bind(self, key: Key[Job | Task], record: Job | Task, job: Job, spec: JobSpec) -> JobSpec:
-        """Pin work to its checkpoint's node or its own node, and watch for the end of that."""
+        """Pin work to its checkpoint, its own node or its volume, and watch for the end of that."""
         job_id, index = work_of(key)
         now_ms = self._now_ms()
         saved = bound_to(self._view, job_id, job, index, record, spec)
@@ -222,7 +226,15 @@ class WaitingWork:
                 elif spec.checkpoint is None and spec.server is None:
                     self._staying[key] = bound.node
                 return pinned(spec, bound.node)
-        return spec
+        return self._bind_to_volume(key, job, spec) if "volumes" in spec.backend else spec
+
+    def _bind_to_volume(self, key: Key[Job | Task], job: Job, spec: JobSpec) -> JobSpec:
+        self._watchers.add(key, keys_behind_wait(self._view, spec))
+        if (wait := wait_for_volume(self._view, job, spec)) is None:
+            return spec
+        if wait.fails_over:
+            self._revisits.at(key, self._now_ms() + _DISK_CHECK_MS)
+        return among(spec, wait.nodes)
 
     def watched_changed(self, key: str) -> None:
         """Update the work whose node or turn depends on a key."""
@@ -479,6 +491,8 @@ def as_placed(view: View, work: Work, now_ms: int) -> JobSpec:
     """Return a spec that is pinned to its awaited node, or needs no slot, if that applies."""
     bound = bound_to(view, work.job_id, work.job, work.task_index, work.record, work.spec)
     spec = placed_there(work.spec, usual_wait(view, work, now_ms) or bound, now_ms)
+    if volume := volume_wait(view, work, now_ms):
+        spec = among(spec, volume.nodes)
     return without_slot(spec) if work.job.is_awaited else spec
 
 

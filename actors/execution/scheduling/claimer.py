@@ -103,7 +103,7 @@ class Claimer:
         self._waiting.blocked.discard(job_id, index)
         record = record_of(self._view, job_id, index)
         if isinstance(txn, job.Wait):
-            if txn.reason in ("concurrency", "usual_node", "workspace"):
+            if txn.reason in ("concurrency", "usual_node", "volume", "workspace"):
                 self._waiting.update(record)
             else:
                 self._waiting.withdraw(job_id, index)

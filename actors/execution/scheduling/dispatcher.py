@@ -37,6 +37,7 @@ FOLLOWED_KINDS: Final = (
     "workspace",
     "place",
     "usual",
+    "volume",
 )
 _HOLDERS: Final = (keys.FILE_SETS, keys.NODES, keys.SESSIONS)  # say whether files can be fetched
 

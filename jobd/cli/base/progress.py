@@ -37,6 +37,7 @@ _NO_NODE: Final = frozenset(
         "pool_unfit",
         "pool_unknown",
         "usual_node",
+        "volume",
         "workspace",
     )
 )

@@ -114,7 +114,7 @@ class DiskSpace:
         self._view = view
         self._loop = asyncio.get_running_loop()
         self._directory = directory
-        self._running = partial(_running_jobs, view, directory.node_id)
+        self._running = partial(running_jobs, view, directory.node_id)
         self._reserve = Reserve(data / RESERVE)
         self._reserve.release()  # a node that restarts in place may have left it
         self._users = users
@@ -303,7 +303,8 @@ async def _trim_outputs(outputs: KeptOutputs) -> None:
             await outputs.trim()
 
 
-def _running_jobs(view: View, node: str) -> dict[str, JobSpec]:
+def running_jobs(view: View, node: str) -> dict[str, JobSpec]:
+    """Return the specs of the jobs that have an attempt on a node, by their ids."""
     attempts = view.scan(keys.ATTEMPTS)
     own = (key for key, entry in attempts if entry.record.node == node and not entry.record.pool)
     jobs = (load_job(view, keys.attempt_parts(key)[0]) for key in own)

@@ -69,6 +69,7 @@ from jobd.node.wiring.reports import description_of, expose_metrics, heartbeat_r
 from jobd.node.wiring.servers import server_probe
 from jobd.node.wiring.topics import start_topics
 from jobd.node.wiring.upgrades import NodeUnderChange
+from jobd.node.wiring.volumes import start_volume_reports
 from jobd.node.wiring.working_directories import membership_of, open_folders
 from jobd.tunnel.door import TunnelDoor
 from jobd.upgrade.machine import LocalMachine
@@ -138,6 +139,8 @@ class Node(NodeParts):
         actors.spawn(addresses.LOAD_SERIES, lambda: LoadSeries(self.inspector.load))
         expose_metrics(self, self.gateway)
         self._follow_upgrades()
+        data, settings = self.directory.path, self.config.execution
+        self._upkeep.append(start_volume_reports(self.host, member, data, settings))
         self.gateway.changes.follow()
 
     def _start_execution(self, actors: PinnedActors, state: State) -> None:

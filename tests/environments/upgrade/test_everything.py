@@ -181,6 +181,7 @@ class Site:
         job = succeeded(self.cloud, self.cloud.submit(shell="touch out", **brief))
         until(lambda: self.cloud.job(job)["deleted"])
         call("POST", f"/jobs/{job}/keep", {})
+        self.at(self.cloud)("run", "-v", "db:db", "--", "true", code=0)
         self.at(self.cloud)("run", "--", "false", code=1)  # it is marked as seen
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)

@@ -19,6 +19,7 @@ from actors.core.job.stopping.end_causes import INTERRUPTIONS, cause_of
 from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.usual_node.nodes import absence_of
 from actors.core.job.usual_node.ties import tie_of
+from actors.core.job.volumes.waits import wait_for_volume
 from actors.core.job.waiting.permits import in_use
 from actors.core.job.waiting.poll import is_unmet_check
 from actors.core.store.view import View
@@ -135,6 +136,8 @@ def _for_what(view: View, job: Job, spec: JobSpec) -> str:
         return f" for pool {spec.placement.pool}"
     if absent := _absent_usual_node(view, job, spec):
         return absent
+    if not job.workspace and (volume := wait_for_volume(view, job, spec)):
+        return f" for {volume.text(view)} (`--node` chooses another)"
     if spec.gpu is not None:
         return " (needs a GPU)"  # it may be waiting for a slot instead
     return f" for node {name_of(view, spec.placement.node)}" if spec.placement.node else ""
