@@ -15,7 +15,7 @@ from tests.cluster.network import Direct
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
-_METRICS = {
+METRICS = {
     "name": "collect-metrics",
     "type": "javascript",
     "code": "function main(ctx) { ctx.setOutput({ node: ctx.job.nodeId, cpu: 42 }); }",
@@ -33,9 +33,9 @@ def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: P
         door = cluster.nodes[0]
 
         def reduced(**reduce: str) -> Any:
-            return door.call("POST", "/broadcast", _METRICS | {"reduce": reduce})
+            return door.call("POST", "/broadcast", METRICS | {"reduce": reduce})
 
-        collected = door.call("POST", "/broadcast", _METRICS)
+        collected = door.call("POST", "/broadcast", METRICS)
         assert collected["result"] == [{"node": n.name, "cpu": 42} for n in cluster.nodes], (
             collected
         )

@@ -22,6 +22,13 @@ from tests.support.forking.commands import NODE, forked
 
 MODULE = (sys.executable, "-m", "jobd.cli")
 SCRIPT = (Path(sys.executable).with_name("jobctl"),)
+# A `program` that states another machine than that of the nodes.
+ELSEWHERE = (
+    sys.executable,
+    "-c",
+    "from jobd.system import machine; machine._machine_id = lambda: b'laptop'\n"
+    "from jobd.cli.__main__ import main; main()",
+)
 _TIMEOUT_S = 120
 _LOADING_A_NODE = ("backup", "store")  # these commands import most of its modules
 

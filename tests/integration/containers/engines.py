@@ -165,6 +165,16 @@ class Docker(Engine):
     def build(self, image, directory, *options):
         self.docker("build", *options, "--tag", image, str(directory))
 
+    def build_client_image(self, image: str) -> None:
+        """Build an image that has only Docker's command line, as a stand-in for `docker:latest`."""
+        program = "/usr/bin/docker"  # Debian's, with what it loads
+        libraries = subprocess.run(["ldd", program], capture_output=True, text=True, check=True)
+        client = Path(tempfile.mkdtemp(dir=self.directory))
+        needed = [word for word in libraries.stdout.split() if word.startswith("/")]
+        subprocess.run(["cp", "--parents", program, *needed, client], check=True)
+        (client / "Dockerfile").write_text("FROM scratch\nCOPY . /\nENV PATH=/usr/bin\n")
+        self.build(image, client)
+
     def tag(self, image, name):
         self.docker("tag", image, name)
 

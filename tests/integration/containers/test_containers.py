@@ -270,14 +270,8 @@ def test_a_relative_source_starts_at_the_file_of_its_spec(
 def test_a_container_builds_an_image_where_its_operator_lets_it(
     engine: Engine, jobctl: Jobctl, node: NodeProcess, shared: Path
 ) -> None:
-    program = "/usr/bin/docker"  # Debian's, with what it loads
-    libraries = subprocess.run(["ldd", program], capture_output=True, text=True, check=True)
-    client = engine.directory / "client"
-    client.mkdir()
-    needed = [word for word in libraries.stdout.split() if word.startswith("/")]
-    subprocess.run(["cp", "--parents", program, *needed, client], check=True)
-    (client / "Dockerfile").write_text("FROM scratch\nCOPY . /\nENV PATH=/usr/bin\n")
-    engine.docker("build", "--tag", "docker:latest", "--tag", "other:test", str(client))
+    engine.build_client_image("docker:latest")
+    engine.tag("docker:latest", "other:test")
     (shared / "build" / "src").mkdir(parents=True)
     (shared / "build" / "src" / "Dockerfile").write_text(f"FROM {IMAGE}\nRUN echo built > /a\n")
     spec = shared / "build" / "job.yaml"
