@@ -13,15 +13,8 @@ from actors.model import keys
 from tests.cluster.cluster import DEFAULTS, running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
+from tests.support.first_examples import METRICS
 from tests.support.jobctl import Jobctl
-
-METRICS = {
-    "name": "collect-metrics",
-    "type": "javascript",
-    "code": "function main(ctx) { ctx.setOutput({ node: ctx.job.nodeId, cpu: 42 }); }",
-    "broadcast": {"wait_for_all": True, "timeout_secs": 60, "allow_partial_failure": True},
-    "reduce": {"strategy": "collect"},
-}
 
 
 @pytest.mark.quick

@@ -28,29 +28,8 @@ from tests.integration.consumers.stream_triggers import (
 )
 from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.scripts.jobs import ended, fires, lines, output, outputs
+from tests.support.first_examples import ORDER_PROCESSOR
 from tests.support.jobctl import Jobctl
-
-ORDER_PROCESSOR = """
-jobd.register({
-  name: 'order-processor',
-  stream: {
-    topic: 'orders.created',
-    consumerGroup: 'processors',
-    startFrom: 'latest',
-    batchSize: 10,
-    batchTimeout: 5000
-  },
-  entrypoint: 'processOrders'
-});
-
-function processOrders(ctx) {
-  for (const event of ctx.input.events) {
-    ctx.log(`Processing: ${event.data.orderId} @ ${event.partition}:${event.offset}`);
-  }
-  ctx.streams.commit();
-  ctx.setOutput({ processed: ctx.input.events.length });
-}
-"""
 
 
 @pytest.fixture(scope="module")

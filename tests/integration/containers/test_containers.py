@@ -20,19 +20,8 @@ from tests.docs.session import environment, run, sessions
 from tests.integration.containers.engines import Engine
 from tests.integration.containers.jobs import IMAGE, ended, lines, submit
 from tests.integration.node_process import NodeProcess, until
+from tests.support.first_examples import SEED_EXAMPLES
 from tests.support.jobctl import Jobctl, Laptop
-
-BUILD_IMAGE = """
-name: build-image
-type: container
-image: docker:latest
-command: ["docker", "build", "-t", "myapp", "."]
-volumes:
-  - source: ./src
-    target: /app
-environment:
-  DOCKER_BUILDKIT: "1"
-"""
 
 
 @pytest.fixture(autouse=True)
@@ -275,7 +264,7 @@ def test_a_container_builds_an_image_where_its_operator_lets_it(
     (shared / "build" / "src").mkdir(parents=True)
     (shared / "build" / "src" / "Dockerfile").write_text(f"FROM {IMAGE}\nRUN echo built > /a\n")
     spec = shared / "build" / "job.yaml"
-    spec.write_text(BUILD_IMAGE)
+    spec.write_text(SEED_EXAMPLES["container"])
     ran = jobctl("job", "create", "-f", str(spec), "--follow", code=0)
     assert lines(node, ended(node, image="myapp", command=["cat", "/a"])) == ["built"]
     (shared / "build" / "src" / "Dockerfile").write_text(f"FROM {IMAGE}\nRUN echo sent > /a\n")

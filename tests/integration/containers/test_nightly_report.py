@@ -14,18 +14,15 @@ import pytest
 
 from tests.cluster.cluster import running
 from tests.cluster.network import Direct
-from tests.cluster.test_broadcast import METRICS
 from tests.docs.pages import ROOT
 from tests.integration.consumers.stream_triggers import produce
-from tests.integration.consumers.test_consumer_jobs import ORDER_PROCESSOR
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE, Docker, Engine
 from tests.integration.containers.variants import variant
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.scripts.jobs import outputs
-from tests.integration.scripts.test_register import ONLY_REGISTERS
+from tests.support.first_examples import METRICS, ONLY_REGISTERS, ORDER_PROCESSOR, SEED_EXAMPLES
 from tests.support.jobctl import ELSEWHERE, Jobctl, Laptop
-from tests.unit.spec.test_job import SEED_EXAMPLES
 
 FILES = {
     "modules/fetch_data.js": "export const run = () => ({ rows: ['a', 'b'] })",

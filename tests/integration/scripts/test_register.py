@@ -10,27 +10,7 @@ import pytest
 from tests.cluster import cluster
 from tests.integration.node_process import NodeProcess, Refused, until
 from tests.integration.scripts.jobs import ended, fires, lines, output, outputs, submit
-
-ONLY_REGISTERS = """
-jobd.register({
-  name: "minute-ticker",
-  function: "onTick",
-  cron: "0 * * * * *",
-  limit: 60,
-  context: { message: "Tick!" }
-});
-
-jobd.register({
-  name: "failure-monitor",
-  function: "onFailure",
-  events: [
-    jobd.events.internal.JOB_FAILED,
-    "order:created"
-  ]
-});
-
-jobd.deregister("minute-ticker");
-"""
+from tests.support.first_examples import ONLY_REGISTERS
 
 
 def names(node: NodeProcess) -> set[str]:

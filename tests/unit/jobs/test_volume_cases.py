@@ -8,8 +8,10 @@ from functools import partial
 import pytest
 
 from actors.core.job import Wait, claim
+from actors.core.job.usual_node.part import Part
 from actors.core.job.volumes.records import recorded_on, report
 from actors.core.placement import fits
+from actors.core.places.rule import choose_place
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.txn import Committed
 from actors.model import keys
@@ -17,21 +19,14 @@ from actors.model.cause import Cause
 from actors.model.level import FLOOR, Level
 from actors.model.node import NodeProfile
 from actors.model.resources import Resources
-from actors.model.saved_place import ANY_NODE, SavedPlace, WorkNode
+from actors.model.saved_place import ANY_NODE, SavedPlace, Saver, WorkNode
+from actors.model.spec import Placement
 from actors.model.volume import VolumeNodes
 from tests.unit.jobs.scene import GPU, NOW, SAVES, Scene, interrupted, job, node
-from tests.unit.jobs.test_usual_node_cases import (
-    AT_B,
-    FIRED,
-    SCHEDULE,
-    placed,
-    save,
-    schedule,
-    where,
-)
 from tests.unit.tables import cases, written
 
 MAP = {"labels": {"map": "01jzzzzzzzzzzzzzzzzzzzzzzz"}}
+FIRED = {"cause": Cause("schedule", "backup@2027-01-15T03:00:00Z")}
 DB = keys.volume("home", "db")
 
 
@@ -44,7 +39,7 @@ def has(nodes, name="db", scope="home"):
 
 
 def saved(home=ANY_NODE):
-    return schedule(**uses("db")) | {keys.place(SCHEDULE): SavedPlace().with_nodes({0: home})}
+    return {keys.place(keys.schedule("backup")): SavedPlace().with_nodes({0: home})}
 
 
 def cluster(*parts):
@@ -90,8 +85,8 @@ def is_offered(waiting, room):
         ),
         "one node has both volumes": ([has("ab"), has("bc", "log")], uses("db", "log"), "b"),
         "its volumes are apart": ([has("c"), has("b", "log")], uses("db", "log"), "c"),
-        "it names a node": ([has("b")], placed(node="a"), "a"),
-        "it may spread": ([has("b")], placed(spread=True), "abc"),
+        "it names a node": ([has("b")], {"placement": Placement(node="a")}, "a"),
+        "it may spread": ([has("b")], {"placement": Placement(spread=True)}, "abc"),
         "a map": ([has("b")], MAP, "abc"),
         "a sweep": ([has("b")], {"labels": {"sweep.rate": "1"}}, "abc"),
         "a broadcast": ([has("b")], {"cause": Cause("broadcast", "x")}, "abc"),
@@ -161,5 +156,7 @@ def test_a_report_keeps_a_volume_that_an_attempt_has_yet_to_create():
 
 @pytest.mark.parametrize(("cordoned", "expected"), [(False, "a"), (True, "b")])
 def test_saving_chooses_the_node_that_has_the_volume(cordoned, expected):
-    steps = has("a"), node("a", cordoned=cordoned), (schedule(**uses("db")), AT_B)
-    assert where(save(*steps), SCHEDULE) == expected
+    scene = Scene(node("a", cordoned=cordoned), node("b"), has("a"))
+    part = Part(job("backup", **uses("db")).spec)
+    chosen = choose_place(scene.state, [part], Saver("b", is_on_machine=True), SavedPlace(), {})
+    assert chosen.place.main.id == expected

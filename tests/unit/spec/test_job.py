@@ -21,37 +21,12 @@ from actors.model.spec import (
     Retry,
     Trigger,
 )
+from tests.support.first_examples import SEED_EXAMPLES
 from tests.unit.spec.parsing import NOW_MS, job, problems
 
 
 def typed(type_: str, **keys: Any) -> JobSpec:
     return job_from_mapping({"name": "x", "type": type_, **keys}, now_ms=NOW_MS)
-
-
-SEED_EXAMPLES = {
-    "container": """name: build-image
-type: container
-image: docker:latest
-command: ["docker", "build", "-t", "myapp", "."]
-volumes:
-  - source: ./src
-    target: /app
-environment:
-  DOCKER_BUILDKIT: "1"
-""",
-    "js": """name: process-data
-type: js
-module: process_data.js
-""",
-    "command": """name: backup-database
-type: command
-cmd: pg_dump
-args: [-h, localhost, mydb]
-environment:
-  PGPASSWORD: secret
-timeout_secs: 3600
-""",
-}
 
 
 @pytest.mark.parametrize("type_", SEED_EXAMPLES)
