@@ -5,7 +5,6 @@ import os
 import pty
 import re
 import subprocess
-import sys
 
 import pytest
 
@@ -13,7 +12,7 @@ from tests.cluster.backups import RUNS, Archive, Backups, Certbot
 from tests.cluster.cluster import running
 from tests.integration.node_process import until
 from tests.integration.screens.pseudo_terminal import on_terminal
-from tests.support.jobctl import Jobctl
+from tests.support.jobctl import ELSEWHERE, Jobctl
 
 BOTH = ["db", "www"]
 BLOG = """\
@@ -201,15 +200,13 @@ def test_a_removal_names_the_work_that_waits_for_the_node_until_it_is_moved(tmp_
 
 
 def test_a_laptop_is_asked_which_node_a_path_means(tmp_path):
-    elsewhere = "from jobd.system import machine; machine._machine_id = lambda: b'laptop'"
-    laptop = [sys.executable, "-c", f"{elsewhere}; from jobd.cli.__main__ import main; main()"]
     with running([tmp_path / "n1"]) as cluster, cluster.worker("pc"):
         (tmp_path / "a.yaml").write_text("{name: www, shell: du /srv, trigger: manual}")
         keyboard, terminal = pty.openpty()
         os.write(keyboard, b"nas\npc\n")
         environment = os.environ | {"JOBD_DATA": str(cluster.nodes[0].data)}
         streams = {"stdin": terminal, "stdout": terminal, "stderr": terminal}
-        line = [*laptop, "apply", "-f", "a.yaml"]
+        line = [*ELSEWHERE, "apply", "-f", "a.yaml"]
         subprocess.run(line, cwd=tmp_path, env=environment, check=True, timeout=60, **streams)
         screen = os.read(keyboard, 10_000).decode()
         for descriptor in (keyboard, terminal):

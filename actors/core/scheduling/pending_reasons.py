@@ -138,7 +138,8 @@ def _with_volume(
     view: View, work: Work, wait: VolumeWait, reasons: list[dict[str, Any]]
 ) -> list[dict[str, Any]]:
     """Like `_with_usual_node`, for the nodes that have a job's volume."""
-    if (others := _without(reasons, *_OF_ALL_NODES)) == reasons:
+    others = _without(reasons, *_OF_ALL_NODES)
+    if others == reasons or not wait.matters(view, work.spec):
         return reasons
     text = (
         f"waiting for {wait.text(view)}; to start it on another node with an empty volume, run "

@@ -31,6 +31,7 @@ _PUBLIC: Final = _NEEDS_A_PERSON | {
 _INSTEAD: Final = {
     "concurrency": "it is waiting for another job to finish, or for a rate limit",
     "disk_full": "the disk of its node is full",
+    "volume": "it is waiting for room on the node that has its volume",
 }
 
 Explanation = dict[str, Any]  # from `actors.core.scheduling.explain`

@@ -10,6 +10,7 @@ import os
 import shutil
 import time
 from contextlib import ExitStack, closing
+from pathlib import Path
 
 import pytest
 import yaml
@@ -181,7 +182,8 @@ class Site:
         job = succeeded(self.cloud, self.cloud.submit(shell="touch out", **brief))
         until(lambda: self.cloud.job(job)["deleted"])
         call("POST", f"/jobs/{job}/keep", {})
-        self.at(self.cloud)("run", "-v", "db:db", "--", "true", code=0)
+        succeeded(self.cloud, self.cloud.submit(shell="true", volumes=[f"{job}:db"]))
+        self.stack.callback((Path.home() / ".cache" / f"jobd-volume-{job}").rmdir)
         self.at(self.cloud)("run", "--", "false", code=1)  # it is marked as seen
         old, new = (call("POST", "/tokens", {"name": n, "scopes": ["run"]})["id"] for n in "ab")
         self.at(self.cloud)("token", "revoke", old, "--replace-with", new, code=0)

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.cluster.cluster import running
+from tests.cluster.volumes import await_report
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE, running_engine
 from tests.integration.node_process import until
@@ -19,13 +20,7 @@ def test_a_container_finds_a_volume_that_docker_has_created(engine, tmp_path):
         with cluster.worker("pc", environment=other.environment):
             node, jobctl = cluster.nodes[0], Jobctl(tmp_path / "n1", tmp_path)
             line = "--image", IMAGE, "-v", "ledger:/db", "echo $JOBD_NODE >> /db/rows; cat /db/rows"
-            for name in ("n1", "pc"):
-                jobctl("node", "cordon", name, code=0)
-            first = jobctl("run", "-d", *line, code=0).text.strip()
-            until(lambda: "pc, which has its volume" in jobctl("job", "why", first, code=0).text)
-            for name in ("n1", "pc"):
-                jobctl("node", "uncordon", name, code=0)
-            node.ended(first)
+            await_report(node, lambda: jobctl("run", "-d", *line, code=0).text.strip())
             for count in (2, 3, 4):
                 assert jobctl("run", *line, code=0).text.split() == ["pc"] * count
 

@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 
 from actors.core.job import Wait, claim
+from actors.core.job.display.sentence import sentence_of
 from actors.core.job.usual_node.part import Part
 from actors.core.job.volumes.records import recorded_on, report
 from actors.core.placement import fits
@@ -160,3 +161,15 @@ def test_saving_chooses_the_node_that_has_the_volume(cordoned, expected):
     part = Part(job("backup", **uses("db")).spec)
     chosen = choose_place(scene.state, [part], Saver("b", is_on_machine=True), SavedPlace(), {})
     assert chosen.place.main.id == expected
+
+
+@cases(
+    {
+        "another node would fit": ({}, "queued for node b, which has its volume db and is away"),
+        "only its node has a GPU": (node("a", cards=()), "queued (needs a GPU)"),
+    }
+)
+def test_a_job_names_its_volume_only_if_that_keeps_it_from_a_node(other, expected):
+    scene = Scene(node("b", "lost"), other, has("b"), job("j", **uses("db") | GPU))
+    work = scene.work("j")
+    assert sentence_of(scene.state, "j", work.job, work.spec).startswith(expected)

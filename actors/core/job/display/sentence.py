@@ -136,7 +136,8 @@ def _for_what(view: View, job: Job, spec: JobSpec) -> str:
         return f" for pool {spec.placement.pool}"
     if absent := _absent_usual_node(view, job, spec):
         return absent
-    if not job.workspace and (volume := wait_for_volume(view, job, spec)):
+    volume = None if job.workspace else wait_for_volume(view, job, spec)
+    if volume is not None and volume.matters(view, spec):
         return f" for {volume.text(view)} (`--node` chooses another)"
     if spec.gpu is not None:
         return " (needs a GPU)"  # it may be waiting for a slot instead

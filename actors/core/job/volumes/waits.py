@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from actors.core.cluster.node_names import name_of
 from actors.core.job.files.checkpoint_wait import bound_to, lasting_obstacles
-from actors.core.job.usual_node.nodes import absence_of, all_nodes
+from actors.core.job.usual_node.nodes import absence_of, all_nodes, other_nodes
 from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.volumes.records import best_stocked, named_volumes, nodes_with
 from actors.core.job.work import Work
@@ -33,6 +33,10 @@ class VolumeWait(NamedTuple):
     nodes: tuple[str, ...]
     volume: str
     fails_over: bool
+
+    def matters(self, view: View, spec: JobSpec) -> bool:
+        """Return whether the wait keeps a job from any node that could run it."""
+        return any(node not in self.nodes for node in other_nodes(view, self.nodes[0], spec))
 
     def text(self, view: View) -> str:
         """Return words such as `node pc, which has its volume db and is away`."""
