@@ -177,7 +177,7 @@ class Site:
         succeeded(self.cloud, doubling)  # its worker's start is counted
         self.at(self.cloud)("run", "--send", "site_app.py", "--", "true", code=0)  # with its time
         saved = {"name": "kept", "type": "command", "cmd": "true", "trigger": "manual"}
-        call("POST", "/jobs", saved | {"cwd": "/srv"})  # with the record of its usual node
+        call("POST", "/jobs", saved)  # with the record of its node
         brief = {"checkpoint": {}, "artifacts": {"paths": ["out"], "keep": "1s"}}
         job = succeeded(self.cloud, self.cloud.submit(shell="touch out", **brief))
         until(lambda: self.cloud.job(job)["deleted"])
@@ -308,7 +308,8 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
         (before, unanswered), old = read_at_rest(site.cloud, ids), id_of(site.cloud)
         assert not unanswered, "store something that these routes show, or add them to UNREAD"
         backup = site.recover()
-        assert kinds_in(backup) == set(RECORD_TYPES) - {"uptime"}  # a node writes it after an hour
+        # A node writes `uptime` after an hour, and the upgrade replaces `usual` with `place`.
+        assert kinds_in(backup) == set(RECORD_TYPES) - {"uptime", "usual"}
         before = with_new_voter(before, old, id_of(site.cloud))
         check_unchanged(site.cloud, before, AFTER_A_RECOVERY, ids)
 
