@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 import shlex
+import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -150,6 +152,16 @@ def test_a_terminal_names_the_jobs_that_a_pause_would_end_and_waits_for_them(pc)
     assert pc.node.job(asking)["state"] == "succeeded"
     assert pc.node.job(queued)["attempt"] == 0
     assert pc.node.call("GET", "/gpus")["items"][0]["paused_until"]
+
+
+def test_ctrl_c_during_the_wait_calls_the_pause_off(pc, monkeypatch):
+    asking = pc.start()
+    pressing = SimpleNamespace(sleep=lambda _: signal.default_int_handler(signal.SIGINT, None))
+    monkeypatch.setattr("jobd.cli.cluster.gpu_pause.time", pressing)
+    with answering("wait"):
+        pc.jobctl("gpu", "pause", code=130)
+    assert not pc.node.call("GET", "/gpus")["items"][0]["paused"]
+    assert pc.node.job(asking)["state"] == "running"
 
 
 def test_a_terminal_can_stop_them_at_once_and_asks_nothing_about_jobs_that_come_back(pc):

@@ -32,9 +32,9 @@ from actors.errors import Conflict
 from actors.model import keys
 from actors.model.end_cause import Interruption
 from actors.model.level import FLOOR
-from actors.model.spec import Trigger
+from actors.model.spec import Poll, Trigger
 from tests.sim.jobs.workspace import ID
-from tests.unit.health.watched import WithAlert
+from tests.unit.health.watched import Watched, WithAlert
 from tests.unit.jobs.given import NODE, Given
 from tests.unit.rules.work import JOB, KINDS, on_terminal, open_tasks
 from tests.unit.rules.workspace_project import Project
@@ -131,6 +131,32 @@ def test_a_job_that_allows_it_starts_again(it, interrupt, written):
     interrupt(it, it.claim(job_id))
     assert it.job(job_id).state in ("pending", "scheduled")
     assert not it.job(behind).is_held
+
+
+@pytest.mark.parametrize(
+    "written",
+    [
+        {"type": "python", "code": "def run(): ...", "function": "run", "durable": True},
+        JOB | {"trigger": {"stream": {"topic": "orders"}}},
+    ],
+    ids=["durable function", "consumer"],
+)
+def test_work_that_is_built_to_be_repeated_needs_no_further_key(written):
+    spec = job_from_mapping({"name": "work", **written}, now_ms=0)
+    assert ending(_killed(PAUSE), spec, None).outcome == "preempted"
+
+
+def test_a_check_that_is_polled_starts_again(it):
+    _drain(it, it.claim(job_id := it.accept(poll=Poll())))
+    assert it.job(job_id).state == "pending"
+
+
+def test_an_interrupted_run_of_a_schedule_is_reported_and_skips_no_later_run():
+    hourly = Watched()
+    hourly.wait()
+    _exit(hourly, hourly.claim(first := hourly.jobs[-1]), _killed(PAUSE))
+    assert f"`jobctl retry {first}`" in hourly.look().problem.detail
+    assert hourly.run(0).problem is None and len(hourly.jobs) == 2
 
 
 def test_a_workspace_gives_no_free_restart_to_a_job_with_retries(it):
