@@ -169,3 +169,14 @@ def test_an_inherited_list_says_nothing_about_other_files(tmp_path):
     write(folder.top, {"out/w": b"job"})
     with pytest.raises(Conflict, match="another version of out/w than"):
         folder.send(first | {"out/w": b"old"}, LocalChanges(sets=frozenset({str(first)})))
+
+
+def test_an_image_s_file_returns_only_where_a_sent_file_has_left(tmp_path):
+    paths = ("dropped", "written", "written_and_deleted")
+    (folder := Folder(tmp_path)).send(dict.fromkeys(paths, b"1"))
+    write(folder.top, dict.fromkeys(paths[1:], b"job"))
+    hidden = dict.fromkeys(paths, sent_files.Stamp(1, 0, "image").unplaced())
+    directory, image = folder.top.parent, sent_files.ImageFiles("id", "/app", hidden)
+    sent_files.commit(directory, replace(sent_files.read_sent(directory), image=image))
+    folder.send({}, LocalChanges(gone=frozenset({"written_and_deleted"})))
+    assert sent_files.read_sent(directory).image.files.keys() == {"written"}

@@ -268,6 +268,11 @@ def test_a_path_that_the_workspace_has_lost_is_named_once(pair):
     assert not pair.play("run").said
 
 
+def test_a_file_that_you_touch_gets_a_new_time(pair):
+    before_ns = (pair.play("you a=1; run").theirs / "a").stat().st_mtime_ns
+    assert (pair.play("you a=1; run").theirs / "a").stat().st_mtime_ns > before_ns
+
+
 def test_a_link_to_a_download_gets_no_warning(pair):
     assert not pair.play(f"{DOWNLOADED}; you out/latest->w; run").notices
 
