@@ -313,6 +313,7 @@ def test_a_pause_lets_jobs_finish_only_once_every_node_knows_how():
     given.set_level(FLOOR)
     with pytest.raises(Conflict, match="once all nodes are upgraded"):
         _let_finish(given)
+    given.commit(node_state.pause_gpus(given.state, NODE, until_ms=UNTIL_RESUMED, now_ms=given.now))
 
 
 def test_a_pause_without_a_quorum_ends_the_wait_for_the_jobs():
