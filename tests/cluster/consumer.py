@@ -29,6 +29,7 @@ class Consumer:
             "type": "command",
             "shell": shell,
             "retry": {"max_attempts": 1},
+            "placement": {"spread": True},  # all nodes share the ledger
             "trigger": {"stream": stream | {"batch_timeout": "200ms"}},
         }
         door.call("POST", "/jobs", spec)
