@@ -14,6 +14,7 @@ from actors.model.gpu import GpuGrant
 from actors.model.leftovers import Leftovers
 from actors.model.metric import Metric
 from actors.model.notice import Notice
+from actors.model.saved_place import WorkNode
 from actors.model.used_image import UsedImage
 
 JobState = Literal[
@@ -168,6 +169,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     replaces: str = ""  # the call that an earlier attempt of its parent had made in its place
     started_over: StartedOver | None = None  # the first, of any task
     stays_with: str = ""  # the key of its ancestor's definition or app, if a lone node holds that
+    work_node: WorkNode | None = None  # that of its definition, when the job was accepted
 
     @property
     def original(self) -> str:

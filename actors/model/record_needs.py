@@ -8,6 +8,7 @@ from typing import Any, Final
 from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
 from actors.model.deploy import Deploy
 from actors.model.health import NEWEST_ARTIFACTS_SCHEMA, HealthRecord
+from actors.model.job import Job
 from actors.model.job_files import CHANGES_SCHEMA
 from actors.model.level import FLOOR
 from actors.model.pipeline import Definition, PipelineSpec
@@ -44,6 +45,7 @@ def _schema_of_deploy(deploy: Deploy) -> int:
 NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     Definition: lambda head: max(head.schema, FLOOR),
     Deploy: _schema_of_deploy,
+    Job: lambda job: PLACE_SCHEMA if job.work_node else FLOOR,
     SavedPlace: lambda _: PLACE_SCHEMA,
     VolumeNodes: lambda _: VOLUME_SCHEMA,
     HealthRecord: lambda health: NEWEST_ARTIFACTS_SCHEMA if health.artifacts_ms else FLOOR,

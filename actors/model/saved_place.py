@@ -29,6 +29,7 @@ class SavedPlace(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     main: WorkNode = ANY_NODE  # for the parts that are added later
     groups: tuple[tuple[WorkNode, tuple[int, ...]], ...] = ()
     holds_all: bool = False  # it was saved on a lone node, so its maps and its children stay too
+    placed: tuple[int, ...] = ()  # the parts whose pin or `spread` holds for earlier jobs too
     upgraded_ms: int = 0  # when it stopped failing over, unless it has been saved again since
 
     def node_of(self, mark: int) -> WorkNode | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, Final
@@ -44,7 +45,9 @@ def deploy(
     if check:
         _try_out(client, definition.prepared(definition.keys()))
     with _replacing(client, name):
-        definition.submit(definition.keys())
+        accepted = definition.submit(definition.keys())
+    if accepted.runs_on:
+        sys.stderr.write(f"{accepted.runs_on.message}\n")
 
 
 def server_spec(definition: Definition, cls: type, *, check: bool) -> dict[str, Any]:

@@ -189,7 +189,7 @@ def test_a_removal_names_the_work_that_waits_for_the_node_until_it_is_moved(tmp_
             jobctl(*create, "--node", "pc", "ls /", code=0)
             assert "runs only on node pc" in jobctl(*create, "ls /", code=0).err
         until(lambda: [e["state"] for e in node.call("GET", "/nodes")["items"]].count("up") == 1)
-        told = "work runs only on the removed node pc: www"
+        told = "work runs only on the removed node pc, until you pin it to another: www"
         assert told in jobctl("cluster", "remove", "pc", "--yes", code=0).err
         node.call("POST", "/schedules/www/fire", {})
         assert told in jobctl("status").text

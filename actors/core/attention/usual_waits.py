@@ -16,7 +16,7 @@ from actors.core.places.syntax import syntax_of
 from actors.core.places.where import places_of
 from actors.core.store.view import View
 from actors.core.text.amounts import count, first_few
-from actors.core.text.placement_advice import NO_FAILOVER, NODE_REMOVED, move_advice, spread_advice
+from actors.core.text.placement_advice import NO_FAILOVER, NODE_REMOVED, spread_advice
 from actors.model import keys
 from actors.model.saved_place import SavedPlace
 
@@ -60,9 +60,8 @@ def removed_homes(view: View, subject: str, place: SavedPlace) -> set[str]:
 
 def removed_node_item(view: View, name: str, subjects: list[str]) -> Item:
     """Return the one item for the work of a removed node, before any of its jobs has to wait."""
-    listed = first_few(sorted(map(keys.last, subjects)), _NAMED)
-    detail = f"this work runs only on the removed node {name}: {listed}. "
-    detail += move_advice("NAME", keys.kind(subjects[0]), syntax_of(view, subjects[0]))
+    detail = f"this work runs only on the removed node {name}, until you pin it to another: "
+    detail += staying_text(view, subjects)
     return Item(f"definition/{name}", name, NODE_REMOVED, detail, level="warning")
 
 

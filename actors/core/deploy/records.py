@@ -87,8 +87,8 @@ def write(
     own = Txn((as_read(view, key), as_read(view, deploy_key)), tuple(ops))
     references = _references(view, key, _kept(old_app, before), _kept(app, after))
     txn = merged(now_ms, own, *(Txn(*each) for each in references), *more, *cancels)
-    if app is None or app.restores or (old_app and old_app.digest == app.digest):
-        return txn  # a rollback can't ask, so it changes the place of nothing
+    if app is None or (old_app and old_app.digest == app.digest):
+        return txn
     saver = (deploy and deploy.saver) or saver
     return merged(now_ms, txn, record_deployed(view, ViewAfter(view, txn), key, saver))
 

@@ -143,6 +143,7 @@ def roll_back(
     if kept.digest == old.digest:
         return write(view, name, old, _discarding(view, name, old.versions[0], now_ms), now_ms)
     saver = _storable(view, saver)
+    _check_place(view, name, kept, contents, saver)
     _try_definitions(view, name, contents, saver, now_ms)
     again = replace(kept, version=last_number(view, name) + 1, restores=number)
     again = replace(again, deployed_ms=now_ms, principal=principal)

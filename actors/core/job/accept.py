@@ -36,7 +36,7 @@ from actors.core.job.origin.run_date import inherited_date
 from actors.core.job.origin.shared_code import share_code
 from actors.core.job.resume import resumed_spec, take_checkpoint
 from actors.core.job.states import first
-from actors.core.job.usual_node.ties import inherited_tie
+from actors.core.job.usual_node.ties import inherited_tie, node_at_accept
 from actors.core.job.waiting import permits, rates
 from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
@@ -133,6 +133,8 @@ def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
         job = tied(view, job, spec, claim)
     if subject := inherited_tie(view, job, spec):
         job = msgspec.structs.replace(job, stays_with=subject)
+    if node := node_at_accept(view, job, spec):
+        job = msgspec.structs.replace(job, work_node=node)
     if job.date or not (date := inherited_date(view, job)):
         return job
     return msgspec.structs.replace(job, date=date)

@@ -38,39 +38,31 @@ def choose_place(
 ) -> Chosen:
     """Decide where these parts run. `earlier` is the record for the parts that the work `had`."""
     parts, nodes = list(parts), all_nodes(view)
+    placed = {part.mark: node for part in parts if (node := _placed(view, part))}
     free = [part for part in parts if not part.placement]
-    is_placed = bool(parts) and not free
-    by_mark = {part.mark: _placed(view, part, earlier) for part in parts if part.placement}
-    by_mark |= {part.mark: _kept(view, part, had.get(part.mark), earlier) for part in free}
-    fitting = {
-        part.mark: [node for node in nodes if part.fits(view, node)]
-        for part in free
-        if by_mark[part.mark] is None
-    }
+    kept = {p.mark: node for p in free if (node := _kept(view, p, had.get(p.mark), earlier))}
+    new = [part for part in free if part.mark not in kept]
+    fitting = {part.mark: [node for node in nodes if part.fits(view, node)] for part in new}
     # The first part chooses for the others: one with a sign, or else one that many nodes could run.
-    free.sort(
-        key=lambda part: (part.is_special, not part.sign, -len(fitting.get(part.mark, nodes)))
-    )
-    table = _Table(view, saver, earlier.main, holds_all=earlier.holds_all and not is_placed)
-    for part in free:
-        if by_mark[part.mark] is None:
-            by_mark[part.mark] = table.node_for(part, fitting[part.mark])
+    new.sort(key=lambda part: (part.is_special, not part.sign, -len(fitting[part.mark])))
 
-    found = {mark: node for mark, node in by_mark.items() if node is not None}
-    ordinary = (found.get(part.mark) for part in free or parts if not part.is_special)
-    main = next((node for node in ordinary if node and node.id), ANY_NODE)
-    is_lone = not is_placed and len(nodes) == 1 and not had and is_voter(view, nodes[0])
-    if not main.id and (is_lone or table.holds_all):
-        main = work_node(view, nodes[0]) if is_lone else earlier.main
-    place = SavedPlace(main=main, holds_all=is_lone or table.holds_all)
-    return Chosen(place.with_nodes(found), table.doubt)
+    is_lone = len(nodes) == 1 and not had and is_voter(view, nodes[0])
+    holds_all = (is_lone or earlier.holds_all) and bool(free or not parts)
+    table = _Table(view, saver, earlier.main, holds_all=holds_all)
+    by_mark = kept | {part.mark: table.node_for(part, fitting[part.mark]) for part in new}
+    ordinary = (by_mark[part.mark] for part in (*new, *free) if not part.is_special)
+    lone = work_node(view, nodes[0]) if is_lone and holds_all else ANY_NODE
+    candidates = (*ordinary, *(() if free else placed.values()), earlier.main, lone)
+    main = next((node for node in candidates if node.id), ANY_NODE)
+    place = SavedPlace(main=main, holds_all=holds_all, placed=tuple(placed))
+    return Chosen(place.with_nodes(placed | by_mark), table.doubt)
 
 
-def _placed(view: View, part: Part, earlier: SavedPlace) -> WorkNode | None:
-    """Return the node for the jobs that were queued before the part got its placement."""
+def _placed(view: View, part: Part) -> WorkNode | None:
+    """Return the node for the jobs that were queued before the part got a pin or `spread`."""
     if isinstance(pin := part.placement.get("node"), str) and "${{" not in pin:
         return work_node(view, pin)
-    return ANY_NODE if part.placement.keys() == {"spread"} else earlier.node_of(part.mark)
+    return ANY_NODE if part.placement.keys() == {"spread"} else None
 
 
 def _kept(view: View, part: Part, before: Part | None, earlier: SavedPlace) -> WorkNode | None:

@@ -21,7 +21,7 @@ from actors.core.places.parts import own_parts
 from actors.core.places.rule import choose_place
 from actors.core.store.view import View
 from actors.model import keys
-from actors.model.saved_place import NO_SAVER, SavedPlace, WorkNode
+from actors.model.saved_place import ANY_NODE, NO_SAVER, SavedPlace, WorkNode
 from actors.model.usual_node import UsualNode
 
 _STEPS_READ: Final = 32  # of the last successful run
@@ -53,7 +53,8 @@ def upgraded(view: View, subject: str, now_ms: int) -> SavedPlace:
 
 def for_earlier_release(view: View, subject: str, place: SavedPlace) -> UsualNode:
     """Return the record with which the nodes of 0.9.0 keep work on its node as well as they can."""
-    main, stored = place.main, view.get(keys.usual_node(subject))
+    stays = place.holds_all or any(node.id for node, _ in place.groups)
+    main, stored = place.main if stays else ANY_NODE, view.get(keys.usual_node(subject))
     if stored is not None and current(view, main) == stored.record.node:
         return stored.record
     if not main.id:

@@ -59,11 +59,17 @@ _FILE_ARGUMENTS: Final = re.compile(
     r"\b(?:borg|cd|cp|df|du|duplicity|find|kopia|ls|rclone|restic|rsync|tar|zip)( [^\n;|&]*)"
 )
 _ROOT_OR_HOME: Final = re.compile(r""" ['"]?(/|~[\w-]*)['"]?(?![^\s)])""")
-# In code, `/` also begins routes and the second halves of paths, so only these roots count.
+# In code, `/` also begins routes and the second halves of paths, so a path needs a further sign.
 _PATH_IN_CODE: Final = re.compile(
     r"""
     (?<![+\w)\]}])(?<!\+\ )[fr]?['"]
-    ( (?:/(?:data|etc|home/\w+|mnt|opt|root|srv|Users|var)/|~/(?!\.cache\b)) [^\s'"]* )
+    (
+        /(?:backups?|etc|mnt|opt|root|srv|Users|var|Volumes)(?:/[^\s'"]*)?(?=['"\s])
+        | (?:/data/|/(?:home|media)/\w+/|~/(?!\.cache\b))[^\s'"]*
+    )
+    | \b(?:chdir|copy\w*|glob|listdir|makedirs|move|open|Path|read_csv|remove|rmtree|scandir|walk)
+      \(\s*[fr]?['"](/(?!(?:dev|proc|sys|tmp|usr)\b)\w[^\s'"]*)
+    | (Path\.home\(\))(?!\s*/\s*['"]\.cache\b)
     """,
     re.VERBOSE,
 )
@@ -159,7 +165,7 @@ def _path_in(text: str) -> str:
 @lru_cache(maxsize=256)
 def _path_in_code(text: str) -> str:
     found = _PATH_IN_CODE.search(_COMMENT.sub("", text))
-    return found[1] if found else ""
+    return found[found.lastindex or 0] if found else ""
 
 
 @lru_cache(maxsize=256)

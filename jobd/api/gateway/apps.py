@@ -83,12 +83,16 @@ class Apps:
 
         return await self._writer.write(decide)
 
+    def contents_of_version(self, name: str, number: int) -> Contents:
+        """Read a kept version. Raises NotFound, InvalidSpec."""
+        code = code_of(self._state, kept_version(self._state, name, number))
+        return contents_of(code, is_stored=True)
+
     async def roll_back(self, name: str, number: int, *, principal: str, saver: Saver) -> int:
         """Deploy a kept version again. Raises InvalidSpec, NotFound, Conflict and Busy."""
 
         def decide() -> Txn:
-            code = code_of(self._state, kept_version(self._state, name, number))
-            contents, now_ms = contents_of(code, is_stored=True), self._clock.now_ms()
+            contents, now_ms = self.contents_of_version(name, number), self._clock.now_ms()
             txn = roll_back(
                 self._state, name, number, contents, principal=principal, now_ms=now_ms, saver=saver
             )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -127,9 +128,11 @@ async def roll_back_app(call: Call[ChangeQuery, RollbackBody]) -> Reply:
     """
     call.principal.check_defines()
     name, principal = call.path("name"), call.principal.token_id
-    revision = await call.gateway.apps.roll_back(
-        name, call.body.version, principal=principal, saver=saver_of(call)
-    )
+    gateway, number, saver = call.gateway, call.body.version, saver_of(call)
+    with suppress(NotFound):  # this node may lag, and the rollback itself catches up
+        parts = gateway.apps.contents_of_version(name, number).parts
+        saver = await with_signs(gateway.view, gateway.files, saver, parts)
+    revision = await gateway.apps.roll_back(name, number, principal=principal, saver=saver)
     return Reply(_latest(call), revision=revision)
 
 

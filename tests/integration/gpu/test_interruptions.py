@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 import signal
@@ -152,6 +153,40 @@ def test_a_terminal_names_the_jobs_that_a_pause_would_end_and_waits_for_them(pc)
     assert pc.node.job(asking)["state"] == "succeeded"
     assert pc.node.job(queued)["attempt"] == 0
     assert pc.node.call("GET", "/gpus")["items"][0]["paused_until"]
+
+
+_AWAITING = """
+import os, time, jobd
+SHARE = {"gpu": {"memory": "2GiB"}}
+
+@jobd.job(resources=SHARE)
+def part(): return 1
+
+def run(go):
+    while not os.path.exists(go): time.sleep(0.05)
+    return part.submit().result()
+"""
+
+
+def test_the_wait_lets_a_job_make_its_calls_and_ends_by_itself_without_its_terminal(pc):
+    Path("top.py").write_text(_AWAITING)
+    spec = {"name": "top", "type": "python", "module": "top.py", "function": "run"}
+    spec |= {"input": {"go": str(pc.go)}, "resources": {"gpu": {"memory": "2GiB"}}}
+    Path("top.json").write_text(json.dumps(spec | {"files": ["top.py"]}))
+    top = pc.jobctl("run", "-d", "-f", "top.json", code=0).text.strip()
+    until(lambda: pc.node.job(top)["state"] == "running")
+
+    def call_during_the_wait():
+        until(lambda: pc.node.call("GET", "/gpus")["items"][0]["state"] == "yielding")
+        end = pc.node.call("GET", "/gpus")["items"][0]["paused_until"]
+        pc.go.touch()
+        return end
+
+    with ThreadPoolExecutor() as pool, answering("wait"):
+        end_during_the_wait = pool.submit(call_during_the_wait)
+        pc.jobctl("gpu", "pause", code=0)
+    assert end_during_the_wait.result()
+    assert pc.node.job(top)["state"] == "succeeded"
 
 
 def test_ctrl_c_during_the_wait_calls_the_pause_off(pc, monkeypatch):

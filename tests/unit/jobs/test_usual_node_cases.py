@@ -239,7 +239,7 @@ ON_A = schedule(), AT_A
         [ON_A, (schedule(**placed(labels={"a": "b"})), AT_B), (schedule(), AT_B)], "a"
     ),
     "spread is taken off": (
-        [ON_A, (schedule(**placed(spread=True)), AT_A), (schedule(), AT_B)], "b"
+        [ON_A, (schedule(**placed(spread=True)), AT_A), (schedule(), AT_B)], "a"
     ),
     "work keeps spreading": ([THIRD, ON_A, dict.fromkeys(THIRD), (schedule(**PYTHON), AT_B)], ANY),
     "until it names a path": ([THIRD, ON_A, (schedule(**SIGN), AT_B)], "b"),

@@ -133,8 +133,9 @@ class Cluster(starts.Site):
             index = WorkIndex(state)
             for key, _ in (*state.scan(keys.JOBS), *state.scan(keys.RUNS)):
                 index.read(key)
-            for kind in (keys.APPS, keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES):
-                for key, _ in list(state.scan(kind)):
+            defined = (keys.APPS, keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES)
+            for kind in (*defined, keys.PLACES):
+                for key in [key.removeprefix(keys.PLACES) for key, _ in state.scan(kind)]:
                     if txn := refresh_place(state, key, index.work_of(key), now_ms):
                         self.node.commit(txn)
             return deliver_alerts(self.node)

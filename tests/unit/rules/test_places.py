@@ -807,22 +807,50 @@ def test_the_work_of_a_cluster_stays_free_through_a_restore(make, kind, is_saved
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("is_restored", [False, True])
-def test_an_app_that_has_spread_stays_spread_through_a_rollback(make, is_restored):
+def test_an_app_that_has_spread_stays_spread_through_a_rollback(make):
     cluster, nightly = make("lone node"), FUNCTION | {"name": "shop-work"} | HOURLY
     cluster.deploy({}, nightly)
     cluster.join("pc")
     cluster.deploy(SPREAD, nightly | SPREAD)
-    if is_restored:
-        restore(cluster)
     cluster.http("POST /apps/shop/rollback", {"version": 1})
     cluster.finish_deploy()
-    if is_restored:
-        cluster.join("pc")
-    cluster.look()
     assert is_free(cluster, "app")
-    if not is_restored:  # or else only one node has fitted the schedule's own code
-        assert start(cluster, "/schedules/shop-work/fire") == {"": "pc"}
+    assert start(cluster, "/schedules/shop-work/fire") == {"": "pc"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("first", "second", "node"),
+    [
+        ({"cwd": "/srv"}, {"cwd": "/srv"} | SPREAD, "cloud"),
+        (LARGE, {"placement": {"node": "n1"}}, "pc"),
+    ],
+)
+def test_a_rollback_returns_to_the_node_of_its_version(make, first, second, node):
+    cluster = make("cloud")
+    cluster.deploy(first)
+    cluster.deploy(second)
+    cluster.http("POST /apps/shop/rollback", {"version": 1})
+    cluster.finish_deploy()
+    assert queue(cluster, "app")() == [node]
+
+
+@pytest.mark.parametrize("change_", ["an edit", pytest.param("a deletion", marks=pytest.mark.slow)])
+def test_earlier_jobs_and_their_retries_keep_their_node(make, change_):
+    cluster = make("cloud")
+    cluster.save(MANUAL | BACKUP)
+    claimants = queue(cluster, "job")
+    if change_ == "an edit":
+        assert "runs on pc" in cluster.save(MANUAL | COMMAND | LARGE)
+    else:
+        cluster.command("", None, "DELETE /triggers/work")
+    assert claimants() == ["cloud"]
+    cluster.run()
+    cluster.look()
+    retry = f"POST /jobs/{cluster.ran[0]}/retry"
+    assert cluster.claimants(cluster.http(retry, {})["id"]) == ["cloud"]
+    if change_ == "an edit":
+        assert cluster.claimants(cluster.http(f"{retry}?latest=true", {})["id"]) == ["pc"]
 
 
 @pytest.mark.slow

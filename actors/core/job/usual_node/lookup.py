@@ -19,6 +19,12 @@ def node_of_part(view: View, subject: str, part: Part) -> WorkNode:
     return _of_earlier_release(view, earlier.record, part) if earlier else ANY_NODE
 
 
+def is_placed(view: View, subject: str, part: Part) -> bool:
+    """Return whether you have pinned or spread a part, which holds for its earlier jobs too."""
+    entry = view.get(keys.place(subject))
+    return entry is not None and part.mark in entry.record.placed
+
+
 def holds_all(view: View, subject: str) -> bool:
     """Return whether work was saved on a lone node, so that its children stay there too."""
     if entry := view.get(keys.place(subject)):

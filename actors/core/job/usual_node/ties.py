@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from actors.core.job.origin.starter import runs_around, starter_of
-from actors.core.job.usual_node.lookup import holds_all, node_of_part
+from actors.core.job.usual_node.lookup import holds_all, is_placed, node_of_part
 from actors.core.job.usual_node.nodes import current, work_node
 from actors.core.job.usual_node.part import Part, function_part
 from actors.core.job.work import load_job
@@ -14,6 +14,7 @@ from actors.core.spec.machine_signs import is_unplaced, sign_of
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job
+from actors.model.saved_place import WorkNode
 from actors.model.spec import JobSpec
 
 
@@ -41,11 +42,28 @@ def tie_of(view: View, job: Job, spec: JobSpec) -> Tie | None:
     if not (found := _saved_work_of(view, job, spec)):
         return None
     subject, part = found
-    node = node_of_part(view, subject, part)
+    node = job.work_node
+    if node is None or is_placed(view, subject, part):
+        node = node_of_part(view, subject, part)
     run = view.get(keys.run(job.run)) if job.run and node.id else None
     if run is not None and run.record.node and part.is_step:  # an earlier release has begun it
         node = work_node(view, run.record.node)
     return Tie(subject, part, current(view, node))
+
+
+def node_at_accept(view: View, job: Job, spec: JobSpec) -> WorkNode | None:
+    """Return a new job's `work_node`, with which it outlasts an edit or a deletion of its work.
+
+    A call needs none, because it follows its app's version.
+    """
+    if job.cause is None or spec.app_call is not None:
+        return None
+    original = load_job(view, job.retry_of) if job.retry_of else None
+    if original is not None and _needs_of(original.spec) == _needs_of(spec):
+        return original.job.work_node
+    subject = _definition_of(view, job, spec) if view.count("place") and is_unplaced(spec) else ""
+    node = node_of_part(view, subject, _as_part(view, job, spec)) if subject else None
+    return node if node and node.id else None
 
 
 def inherited_tie(view: View, job: Job, spec: JobSpec) -> str:
@@ -121,6 +139,10 @@ def _namesake(view: View, spec: JobSpec) -> str:
         return ""
     starters: tuple[str, ...] = keys.schedule(spec.name), keys.trigger(spec.name)
     return next((key for key in starters if view.get(key)), "")
+
+
+def _needs_of(spec: JobSpec) -> tuple[object, ...]:
+    return *_program_of(spec), spec.resources, spec.gpu, spec.devices
 
 
 def _program_of(spec: JobSpec) -> tuple[object, ...]:
