@@ -9,11 +9,12 @@ import zlib
 import msgspec
 
 from actors.core.attention.runs_on import runs_on
-from actors.core.attention.usual_waits import is_newly_upgraded
+from actors.core.attention.usual_waits import homes_with_alternative, is_newly_upgraded
 from actors.core.dag.definition import define
 from actors.core.health.places import refresh_place
 from actors.core.health.work_index import SubjectWork
 from actors.core.job.usual_node.nodes import absence_of
+from actors.core.job.usual_node.part import Part
 from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.usual_node.waits import settled_by
 from actors.core.pipeline_spec.reader import pipeline_from_mapping
@@ -22,6 +23,7 @@ from actors.core.places.records import record_deployed, record_saved
 from actors.core.places.saver import saver_on
 from actors.core.places.syntax import syntax_of
 from actors.core.places.where import places_of
+from actors.core.spec.scripts import scripts_of
 from actors.core.store.txn import Committed, Txn
 from actors.errors import NodeNeeded
 from actors.model import keys
@@ -30,6 +32,7 @@ from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.health import HealthFinding, HealthRecord
 from actors.model.job import Summary
+from actors.model.job_files import FileSource
 from actors.model.level import FLOOR, Level
 from actors.model.node import NodeProfile
 from actors.model.pipeline import Pipeline
@@ -210,6 +213,11 @@ def saved_place(steps):
          (pipeline(big={"resources": {"cpu": 2}}, load={}), AT_B)],
         ["a", "b"],
     ),
+    "a large step that fits several others": (
+        [node("c", worker=True), node("b", profile=NodeProfile(2, Resources(1000), ("command",))),
+         (pipeline(big={"resources": {"cpu": 2}}, load={}), AT_B)],
+        [FIRST, "b"],
+    ),
     "one path keeps its steps together": (
         [THIRD, (pipeline(load={}, dump=SIGN, train=NEEDS_GPU | SIGN), AT_B)], ["b", "b", "b"]
     ),
@@ -285,6 +293,13 @@ LONE_APP = [ALONE, (app(mail={}), AT_A), node("b")]
         STEP | {"step": "old/1"}, "",
     ),
     "a run that an earlier release has moved": ([ETL, run(node="b")], STEP, "b"),
+    "a fan-out that an edit has deleted": ([ETL, run()], STEP | {"step": "old", "tasks": 2}, ""),
+    "a script that an edit has deleted": ([ETL, run()], STEP | SCRIPT | {"step": "old"}, ""),
+    "a pin by name": (
+        [{keys.node("b"): node("pc")[keys.node("pc")]}, (schedule(**placed(node="pc")), AT_A),
+         {keys.node("b"): node("desk")[keys.node("desk")]}],
+        FIRED, "b",
+    ),
     "a call": (LONE_APP, CALL, "a"),
     "a scheduled call": ([*LONE_APP, (schedule(**CALL), AT_B)], CALL | FIRED, "a"),
     "a call with its code": (LONE_APP, PYTHON | OF_APP, "a"),
@@ -315,6 +330,41 @@ def test_steps_that_fit_nowhere_yet_stay_together_even_if_two_nodes_claim_them_a
     assert isinstance(scene.state.apply(first), Committed)
     assert not isinstance(scene.state.apply(late), Committed)
     assert where(scene, PIPELINE) == ["b", "b"]
+
+
+def test_a_later_claim_leaves_the_pipeline_s_node_alone():
+    scene = save((pipeline(load={}, big={"resources": {"cpu": 8}}), AT_A), run())
+    big = tie(scene, **STEP | {"step": "big", "resources": Resources(8000)})
+    apply(scene, Txn(*settled_by(scene.state, big, "b")))
+    assert where(scene, PIPELINE) == ["a", "b"]
+    assert tie(scene, **STEP | {"step": "new"}).node == "a"
+
+
+@cases({
+    "it waits although another node fits": ([ON_A], {"a"}),
+    "it spreads": ([THIRD, ON_A], set()),
+    "only its node fits": ([node("b", cards=()), (schedule(**GPU), AT_A)], set()),
+    "its app stands for it": ([*LONE_APP, (schedule(**OF_APP), AT_A)], set()),
+})  # fmt: skip
+def test_which_work_could_move(steps, homes):
+    scene = save(*steps)
+    assert homes_with_alternative(scene.state, SCHEDULE) == homes
+    is_advised = "To allow any node" in runs_on(scene.state, SCHEDULE).message
+    assert is_advised == (bool(homes) or bool(scene.state.get(APP)))
+
+
+def test_a_server_s_own_address_names_no_machine():
+    spec = job("ollama", environment={"HOST": "127.0.0.1"}).spec
+    assert [Part(spec, is_server=is_server).sign for is_server in (True, False)] == [
+        "",
+        "127.0.0.1",
+    ]
+
+
+def test_only_the_words_below_a_sent_folder_may_be_its_scripts():
+    files = FileSource(set="tools", target="tools"), FileSource(set="out", job="earlier")
+    spec = job("j", argv=("python", "tools/copy.py", "tools/list.csv"), files=files).spec
+    assert [script[:2] for script in scripts_of(spec, is_server=False)] == [("tools", "copy.py")]
 
 
 def usual(of=SCHEDULE, **fields):
