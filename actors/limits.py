@@ -560,7 +560,7 @@ HEALTH_UNPLACED_S: Final = 30
 HEALTH_AWAY_S: Final = 24 * 3600
 # Saved work that waits for its node is unhealthy after this time, unless that node is asleep.
 USUAL_NODE_WAIT_S: Final = 600
-# After an upgrade, `status` lists the work that no longer fails over for this long.
+# After an upgrade, `status` lists the work that now waits for its node for this long.
 NO_FAILOVER_S: Final = 7 * 24 * 3600
 # Queued jobs that a scheduler places again in one step, as after a join. The others follow.
 PLACED_AGAIN: Final = 128

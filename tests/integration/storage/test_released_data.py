@@ -80,6 +80,8 @@ def differences(then: Any, now: Any, path: str = "$") -> Iterator[str]:
             elif key == "result_limits" and not value:  # only a result that stays longer has any
                 stays = any(each["stays_longer"] for each in now["kept"])
                 yield from differences(value, [] if stays else now[key], f"{path}.{key}")
+            elif key == "checkpoint" and "workspace" in then and value == {"folder": True}:
+                yield from differences(None, now.get(key), f"{path}.{key}")  # no longer implied
             elif key != "lag_seconds":  # it grows with the clock
                 yield from differences(value, now.get(key, "nothing"), f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):

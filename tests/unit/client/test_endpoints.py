@@ -46,7 +46,7 @@ ONLY_IN_LIBRARY = {
 ONLY_IN_JOBCTL = {
     "tunnels": "exec_in_job forward_port forward_server list_live_folder",
     "for people": "list_attention mark_job_seen mark_run_seen",
-    "for screens": "get_job_overview",
+    "for screens": "get_definition get_job_overview",
     "for `apply`": "plan_definition put_definition",
     "upgrades": "give_new_defaults",
     "logging in": "accept_invite sign_in start_sign_in",
