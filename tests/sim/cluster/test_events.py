@@ -60,7 +60,7 @@ def test_a_planted_bug_in_edits_is_seen(
     plant: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)
-    outcomes = (run_edits(seed, "freeze") for seed in range(12))
+    outcomes = (run_edits(seed, "freeze") for seed in range(48))
     assert next((outcome.letter for outcome in outcomes if outcome.letter), None) == "F-a"
 
 

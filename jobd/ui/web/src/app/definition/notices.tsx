@@ -3,7 +3,7 @@
 import { effectOfPause } from "@/components/definition/pause";
 import { SpecWarnings } from "@/components/feedback";
 import { Linked, Subject } from "@/components/link";
-import { prose, proseOf, Time } from "@/components/text";
+import { proseOf, Time } from "@/components/text";
 import { DeadLetters, Standstill } from "@/components/topic/consumer";
 import { nounOf } from "@/lib/definitions";
 import { sentence } from "@/lib/format";
