@@ -37,25 +37,32 @@ def choose_place(
     view: View, parts: Iterable[Part], saver: Saver, earlier: SavedPlace, had: Mapping[int, Part]
 ) -> Chosen:
     """Decide where these parts run. `earlier` is the record for the parts that the work `had`."""
-    parts, nodes = list(parts), all_nodes(view)
-    placed = {part.mark: node for part in parts if (node := _placed(view, part))}
+    parts = list(parts)
     free = [part for part in parts if not part.placement]
+    placed = {part.mark: node for part in parts if (node := _placed(view, part))}
     kept = {p.mark: node for p in free if (node := _kept(view, p, had.get(p.mark), earlier))}
-    new = [part for part in free if part.mark not in kept]
-    fitting = {part.mark: [node for node in nodes if part.fits(view, node)] for part in new}
-    # The first part chooses for the others: one with a sign, or else one that many nodes could run.
-    new.sort(key=lambda part: (part.is_special, not part.sign, -len(fitting[part.mark])))
 
-    is_lone = len(nodes) == 1 and not had and is_voter(view, nodes[0])
-    holds_all = (is_lone or earlier.holds_all) and bool(free or not parts)
+    lone = ANY_NODE if had else _lone_voter(view)
+    is_all_placed = bool(parts) and not free
+    holds_all = (bool(lone.id) or earlier.holds_all) and not is_all_placed
     table = _Table(view, saver, earlier.main, holds_all=holds_all)
-    by_mark = kept | {part.mark: table.node_for(part, fitting[part.mark]) for part in new}
-    ordinary = (by_mark[part.mark] for part in (*new, *free) if not part.is_special)
-    lone = work_node(view, nodes[0]) if is_lone and holds_all else ANY_NODE
-    candidates = (*ordinary, *(() if free else placed.values()), earlier.main, lone)
-    main = next((node for node in candidates if node.id), ANY_NODE)
+    chosen = table.nodes_for([part for part in free if part.mark not in kept])
+
+    special = {part.mark for part in free if part.is_special}
+    ordinary = [node for mark, node in (chosen | kept).items() if mark not in special]
+    pins = placed.values() if is_all_placed else ()
+    main = _first_named([*ordinary, *pins, earlier.main, lone if holds_all else ANY_NODE])
     place = SavedPlace(main=main, holds_all=holds_all, placed=tuple(placed))
-    return Chosen(place.with_nodes(placed | by_mark), table.doubt)
+    return Chosen(place.with_nodes(placed | kept | chosen), table.doubt)
+
+
+def _lone_voter(view: View) -> WorkNode:
+    nodes = all_nodes(view)
+    return work_node(view, nodes[0]) if len(nodes) == 1 and is_voter(view, nodes[0]) else ANY_NODE
+
+
+def _first_named(nodes: Iterable[WorkNode]) -> WorkNode:
+    return next((node for node in nodes if node.id), ANY_NODE)
 
 
 def _placed(view: View, part: Part) -> WorkNode | None:
@@ -87,8 +94,15 @@ class _Table:
         self._saver = saver
         self._main = main
 
-    def node_for(self, part: Part, fitting: list[str]) -> WorkNode:
-        """Return the node of a part, which these nodes could run."""
+    def nodes_for(self, parts: list[Part]) -> dict[int, WorkNode]:
+        """Return the nodes of these parts by their marks, in the order of the choices."""
+        view, nodes = self._view, all_nodes(self._view)
+        fitting = {part.mark: [node for node in nodes if part.fits(view, node)] for part in parts}
+        # The first part chooses for the others: one with a sign, or else one that many nodes fit.
+        ordered = sorted(parts, key=lambda p: (p.is_special, not p.sign, -len(fitting[p.mark])))
+        return {part.mark: self._node_for(part, fitting[part.mark]) for part in ordered}
+
+    def _node_for(self, part: Part, fitting: list[str]) -> WorkNode:
         node = self._row(part, fitting)
         if node.id and not (self._main.id or part.is_special):
             self._main = node
