@@ -32,10 +32,9 @@ def agreed_version("""
     },
     "actors/model/codec.py": {
         f"\nSCHEMA: Final = {SCHEMA}": f"\nSCHEMA: Final = {SCHEMA + 1}",
-    },
-    "actors/model/record_needs.py": {
-        "import FLOOR\n": "import FLOOR\nfrom actors.model.job import Job\n",
-        "]]] = {": f"]]] = {{Job: lambda job: {SCHEMA + 1} if job.labels else FLOOR,",
+        "\n_DECODERS: Final": (
+            "\n_NEEDS[Job] = lambda job: SCHEMA if job.labels else NEEDS[Job](job)\n_DECODERS: Final"
+        ),
     },
 }
 
