@@ -8,7 +8,7 @@
 
 Rules of this file:
 1. There are no calls, arithmetic or loops, so evaluating a text of n characters takes O(n).
-2. Length and depth are checked (`EXPRESSION_BYTES`, `EXPRESSION_DEPTH`) before evaluation.
+2. The depth is checked (`EXPRESSION_DEPTH`) before evaluation. The spec's form checks the length.
 3. Comparing values of different types gives false (true for `!=`), never an error.
 4. Every value counts as true except null, false, 0, "", [] and {}.
 """
@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, NamedTuple
 
 from actors.core.spec.problems import shown
-from actors.limits import EXPRESSION_BYTES, EXPRESSION_DEPTH
+from actors.limits import EXPRESSION_DEPTH
 
 _TOKEN: Final = re.compile(
     r"\s*(?:(?P<op>\|\||&&|==|!=|<=|>=|[!<>()])"
@@ -97,10 +97,6 @@ def _tokens(text: str) -> Iterator[tuple[str, str, int]]:
 
 def parse_expression(text: str) -> Expression:
     """Read an expression. Raises ExpressionError."""
-    if len(text.encode()) > EXPRESSION_BYTES:
-        raise ExpressionError(
-            0, f"the expression is longer than {EXPRESSION_BYTES} bytes (EXPRESSION_BYTES)"
-        )
     reader = _Reader(text)
     found = _chain(reader, 0, "||")
     if not reader.at_end():

@@ -4,7 +4,7 @@ Rules of this file:
 - A step waits for every step that it names in `needs`, `depends`, `if`, `input_from`, `files`,
   `map` or a template.
 - A step requires the steps that it names in `needs` and those whose output or artifacts it uses,
-  unless `depends` mentions them. A required step must succeed, be skipped, or be allowed to fail.
+  unless `depends` mentions them. A required step must succeed, or fail with `continue_on_failure`.
 - `depends` is evaluated when all steps that it mentions have finished. If it is false or a
   requirement is not met, the step is omitted. If `if` is false, the step is skipped.
 - The steps of `finally` start when all other steps have finished, and require none of those.
@@ -12,7 +12,7 @@ Rules of this file:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
@@ -24,10 +24,11 @@ from actors.core.dag.expression import (
 )
 from actors.core.dag.path import Path
 from actors.core.dag.step_files import entries_of
-from actors.core.dag.template import CODE, Ref, TemplateError, read_ref, refs_in
+from actors.core.dag.template import Ref, TemplateError, read_ref, refs_in
 from actors.core.spec.problems import shown
 from actors.model.pipeline import PipelineSpec, StepSpec
 from actors.model.run import StepKind
+from actors.model.templates import CODE
 
 # what `depends` may ask of a step, and of which states it is true
 STATUSES: Final[dict[str, frozenset[str]]] = {
@@ -108,15 +109,21 @@ def _in_order(nodes: dict[str, Node]) -> list[str]:
 
 def _node(step: StepSpec) -> Node:
     found = [mention for mention in mentions(step) if mention.step]
-    spoken_of = {mention.step for mention in found if mention.use == "depends"}
-    required = [m.step for m in found if m.use in ("needs", "output") and m.step not in spoken_of]
     return Node(
         step,
         frozenset(mention.step for mention in found),
-        tuple(dict.fromkeys(required)),
+        required_by(found),
         parse_expression(step.depends) if step.depends else None,
         parse_expression(step.condition) if step.condition else None,
     )
+
+
+def required_by(found: Iterable[Mention]) -> tuple[str, ...]:
+    """Return the steps that a step with these mentions requires, apart from its `depends`."""
+    found = list(found)
+    spoken_of = {mention.step for mention in found if mention.use == "depends"}
+    required = (m.step for m in found if m.use in ("needs", "output") and m.step not in spoken_of)
+    return tuple(dict.fromkeys(required))
 
 
 def split_status(name: str) -> tuple[str, str]:

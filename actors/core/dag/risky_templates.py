@@ -10,12 +10,13 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from actors.core.dag.template import CODE, Ref, refs_in
+from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.problems import format_path
 from actors.model.notice import Notice
 from actors.model.pipeline import PipelineSpec, StepSpec
 from actors.model.spec_warning import SpecWarning
+from actors.model.templates import CODE
 
 # A template in any other key of a job gets a warning, so a new key counts as risky.
 _HARMLESS: Final = CODE | {

@@ -35,7 +35,7 @@ from actors.core.dag.step_changes import Changes
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.sub_run_retry import retry_delay_ms
-from actors.core.dag.template import CODE, TemplateError, refs_in
+from actors.core.dag.template import TemplateError, refs_in
 from actors.core.dag.trigger import NotBegun, takes_input, trigger
 from actors.core.dag.values import Values
 from actors.core.dag.verdict import so_far
@@ -59,6 +59,7 @@ from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 from actors.model.run import Run, Step
 from actors.model.spec import JobSpec
+from actors.model.templates import CODE
 
 
 class _Unstartable(Exception):
@@ -129,7 +130,7 @@ def is_satisfied(draft: Draft, name: str) -> bool:
         return False
     if step.state in ("failed", "cancelled"):
         return draft.plan.graph.nodes[name].spec.continue_on_failure
-    return step.state in ("succeeded", "skipped")
+    return step.state == "succeeded"
 
 
 def _unmet(draft: Draft, node: Node) -> str:

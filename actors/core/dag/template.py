@@ -28,12 +28,11 @@ from actors.core.dag.path import Path, read_path, text_of_path
 from actors.core.spec.effort import take
 from actors.core.spec.problems import shown
 from actors.core.text.spelling import did_you_mean
+from actors.model.templates import HOLE
 
 ROOTS: Final = ("steps", "inputs", "run", "item", "map")
-CODE: Final = frozenset(("shell", "code", "modules"))  # keys of a job that are run as they are
 _MOST: Final = 2 * limits.CONTENT_BYTES  # blanks of JSON and the like included
 _CHARACTERS_PER_STEP: Final = 1024  # of the effort that a decision may take
-_HOLE: Final = re.compile(r"\$?\$\{([^}]*)(\}?)")
 _NAMED: Final = re.compile(r"\s*([A-Za-z_][A-Za-z0-9_]*)((?:[.\[].*)?)\s*", re.DOTALL)
 _STEP_PARTS: Final = ("output", "state", "job", "run")
 _RUN_PARTS: Final = ("id", "pipeline", "state", "created_at", "date")
@@ -110,7 +109,7 @@ def parse(text: str) -> tuple[str | Ref, ...]:
     """Return the pieces of a template: text, and what its holes name. Raises TemplateError."""
     pieces: list[str | Ref] = []
     position = 0
-    for match in _HOLE.finditer(text):
+    for match in HOLE.finditer(text):
         before = text[position : match.start()]
         position = match.end()
         whole, (inner, closing) = match.group(), match.groups()
@@ -129,7 +128,7 @@ def parse(text: str) -> tuple[str | Ref, ...]:
 
 def without_templates(text: str) -> str:
     """Return a template whose value is exactly this text."""
-    return _HOLE.sub(r"$\g<0>", text)
+    return HOLE.sub(r"$\g<0>", text)
 
 
 def _add(pieces: list[str | Ref], piece: str | Ref) -> None:
@@ -207,7 +206,7 @@ def as_text(value: Any) -> str:
 
 def data_in_code(text: str) -> Iterator[str]:
     """Yield the data that code asks for by name; its own `${...}` are left out."""
-    for match in _HOLE.finditer(text):
+    for match in HOLE.finditer(text):
         named = _NAMED.fullmatch(match[1])
         if named is None or match.group().startswith("$$") or named[1] not in ROOTS:
             continue
@@ -221,7 +220,7 @@ def misnamed(value: Any, path: Path = ()) -> Iterator[tuple[Path, str]]:
     A pipeline that was stored with one keeps it; new ones are refused.
     """
     if isinstance(value, str):
-        for match in _HOLE.finditer(value) if "${" in value else ():
+        for match in HOLE.finditer(value) if "${" in value else ():
             root, dot, rest = match[1].strip().partition(".")
             if dot and root in _MEANT and not match.group().startswith("$$"):
                 problem = f"{shown(match.group())} names nothing"

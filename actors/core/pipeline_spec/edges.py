@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
+from actors.core.dag.graph import mentions, required_by
 from actors.core.dag.path import Path as DataPath
 from actors.core.dag.path import text_of_path
-from actors.core.dag.template import CODE, Ref, TemplateError, parse
+from actors.core.dag.template import Ref, TemplateError, parse
 from actors.core.pipeline_spec.subsumption import subsumes
 from actors.core.spec.problems import Path
 from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
+from actors.model.templates import CODE
 
 _UNKNOWN: Final[Any] = None
 
@@ -22,11 +24,12 @@ def edge_problems(
     """Yield an error's message for each edge that can't fit, and a notice if it may not fit."""
     known = {step.name: step for step in steps}
     for step in steps:
-        taken = step.job.get("input_schema")
+        taken, required = step.job.get("input_schema"), required_by(mentions(step))
         for path, source, data_path, at in _edges(step):
             other = known[source]
             wanted = _at(taken, at) if taken is not None else _UNKNOWN
-            for finding in _compare(other, data_path, wanted):
+            is_optional = bool(other.condition) and (step.is_final or source not in required)
+            for finding in _compare(other, data_path, wanted, is_optional=is_optional):
                 yield (*where[step.name], *path), finding
 
 
@@ -68,7 +71,9 @@ def _holes(
             yield from _holes(item, (*at, i), (*path, i))
 
 
-def _compare(source: StepSpec, path: DataPath, wanted: Any) -> Iterator[str | Notice]:
+def _compare(
+    source: StepSpec, path: DataPath, wanted: Any, *, is_optional: bool
+) -> Iterator[str | Notice]:
     """Yield what is wrong with one edge. Without an output schema, only a run can tell."""
     name = source.name
     whole = _output_schema(source)
@@ -93,7 +98,7 @@ def _compare(source: StepSpec, path: DataPath, wanted: Any) -> Iterator[str | No
             text = f"the output of {name} may not fit the input_schema: {said}"
             yield Notice("doubtful_input", text, "describe the value alike in both schemas")
         return
-    may_not_succeed = source.continue_on_failure or source.condition
+    may_not_succeed = source.continue_on_failure or is_optional
     if may_not_succeed and subsumes(wanted, {"type": "null"}).answer != "yes":
         text = (
             f"if {name} does not succeed, its output is null, which the input_schema does not "

@@ -21,7 +21,6 @@ from actors.core.dag.path import read_path
 from actors.core.dag.step_references import step_references
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.template import (
-    CODE,
     Ref,
     data_in_code,
     misnamed,
@@ -70,6 +69,7 @@ from actors.model.pipeline import InputFrom, MapOver, PipelineSpec, StepSpec, sc
 from actors.model.recurrence import Recurrence
 from actors.model.spec import Trigger
 from actors.model.spec_warning import SpecWarning
+from actors.model.templates import CODE
 from actors.model.trigger import WebhookSource
 
 Values = dict[str, Any]

@@ -400,7 +400,7 @@ class _Pipeline:
             self._made.note(self._about(key), "if: text comparisons are case-sensitive in JobD")
         match status:
             case "success":
-                begins: Values = self._all_succeeded(needs)
+                begins: Values = {"needs": [self._step_name(each) for each in self._chain(key)]}
             case "always" | "!cancelled":
                 begins = {
                     "depends": " && ".join(f"{self._step_name(each)}.ended" for each in needs)
@@ -421,12 +421,11 @@ class _Pipeline:
                 raise NoEquivalentError(f"`if: {job['if']}` has no equivalent")
         return {**begins, "if": condition}
 
-    def _all_succeeded(self, needs: list[str]) -> Values:
-        """Return a job's dependencies. On GitHub, a skipped job doesn't satisfy them."""
-        names = [self._step_name(each) for each in needs]
-        if not any(status_of(text_of(self._jobs.get(each, {}).get("if")))[1] for each in needs):
-            return {"needs": names}
-        return {"depends": " && ".join(f"{name} && !{name}.skipped" for name in names)}
+    def _chain(self, key: str) -> list[str]:
+        """Return the jobs that must succeed first. GitHub also looks past a job with `always()`."""
+        before = list(self._before(key))
+        statuses = {status_of(text_of(self._jobs[each].get("if")))[0] for each in before}
+        return self._needs(key) if statuses <= {"success"} else before
 
     def _before(self, key: str) -> Iterator[str]:
         """Yield all jobs that one waits for, through others too."""

@@ -57,7 +57,7 @@ def test_a_sub_pipeline_times_out_is_retried_and_passes_its_files_on(node, tmp_p
 def test_a_step_fails_if_the_step_that_it_names_has_left_nothing(node):
     jobs = {
         "train": command("true", artifacts=["model"], **{"if": "false"}),
-        "test": command("true", files=[{"step": "train"}]),
+        "test": command("true", files=[{"step": "train"}], depends="train.ended"),
     }
     test = run(node, "skipped", jobs=jobs)["test"]
     assert (test["state"], test["reason"]) == ("failed", "files")

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from actors.model.optional_needs import with_optional_needs
 from actors.model.pipeline import Gate, InputFrom, MapOver, PipelineSpec, RunLimit, StepSpec
 
 Ask = Callable[[dict[str, str]], bool]
@@ -46,6 +47,7 @@ class Plan:
     child: PipelineSpec
     child_outcome: dict[str, bool]
     limit: int = 0
+    accepts_skips: bool = False  # as in 0.9.0, a skipped step satisfies the steps that need it
 
     def sub_runs_succeed(self, drawn: Drawn) -> list[bool]:
         """Return whether the last sub-run of a step, or of each of its items, succeeds."""
@@ -81,7 +83,10 @@ def draw(rng: random.Random, *, limit: int = 0) -> Plan:
             StepSpec(name="c1", job=_COMMAND, needs=("c0",), continue_on_failure=True),
         ),
     )
-    return Plan(spec, steps, child, {"c0": rng.random() < 0.8, "c1": rng.random() < 0.5}, limit)
+    outcome = {"c0": rng.random() < 0.8, "c1": rng.random() < 0.5}
+    if len(steps) % 2:
+        return Plan(spec, steps, child, outcome, limit)
+    return Plan(with_optional_needs(spec), steps, child, outcome, limit, accepts_skips=True)
 
 
 def _draw_step(rng: random.Random, name: str, earlier: list[str], *, is_final: bool) -> Drawn:
@@ -203,6 +208,8 @@ def expected(plan: Plan) -> tuple[dict[str, str], str]:
 def _expected_of(plan: Plan, drawn: Drawn, states: dict[str, str]) -> str:
     for name in drawn.requires:
         may_fail = plan.steps[name].spec.continue_on_failure
+        if states[name] == "skipped" and not plan.accepts_skips:
+            return "omitted"
         if states[name] == "omitted" or (states[name] == "failed" and not may_fail):
             return "omitted"
     if drawn.depends is not None and not drawn.depends(states):

@@ -228,15 +228,6 @@ def test_what_only_github_knows_is_an_input_wherever_it_is_asked_for() -> None:
     assert pipeline_from_mapping(spec, now_ms=0)
 
 
-def test_who_needs_a_job_that_was_skipped_is_skipped_too() -> None:
-    jobs = {
-        "a": {"if": "github.ref == 'x'", "steps": [{"run": "x"}]},
-        "b": {"needs": "a", "steps": [{"run": "x"}]},
-    }
-    made = read_workflow(json.dumps({"name": "w", "on": "push", "jobs": jobs}).encode())
-    assert made.specs[0]["jobs"]["b"]["depends"] == "a && !a.skipped"
-
-
 @pytest.mark.parametrize("asked", ["> 1", "== 0", "== true"])
 def test_text_is_compared_with_text_only(asked: str) -> None:
     """GitHub makes numbers of both: `'10' > 9` is true there, `'true' == true` is not."""

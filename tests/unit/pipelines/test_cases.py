@@ -22,6 +22,7 @@ from tests.unit.pipelines.world import JOB, World
 from tests.unit.tables import Says, cases, store, written
 
 FAILS, MAKES = JOB | {"cmd": "false"}, JOB | {"artifacts": ["out"]}
+SKIPPED = MAKES | {"if": "false"}
 ANY = {"additionalProperties": True}
 SUB = {"pipeline": "child"}
 
@@ -182,8 +183,20 @@ EMPTY = {"a": prints("{}")}
             "failed files: data can't add a secret",
         ),
         "no artifacts to take": (
-            {"a": MAKES | {"if": "false"}, "b": JOB | {"files": [{"step": "a"}]}},
+            {"a": SKIPPED, "b": JOB | {"files": [{"step": "a"}], "depends": "a.ended"}},
             "failed files: the step a (skipped) has left no",
+        ),
+        "the artifacts of a skipped step": (
+            {"a": SKIPPED, "b": JOB | {"files": [{"step": "a"}]}},
+            "omitted depends: it needs a, which is skipped",
+        ),
+        "the list of a skipped step": (
+            {"a": SKIPPED, "b": JOB | {"map": {"over": "${steps.a.output}"}}},
+            "omitted depends: it needs a, which is skipped",
+        ),
+        "a gate that was skipped": (
+            {"a": {"gate": {}, "if": "false"}, "b": JOB | {"needs": "a"}},
+            "omitted depends: it needs a, which is skipped",
         ),
         "an empty map leaves nothing to take": (
             {"a": MAKES | over(), "b": JOB | {"files": [{"step": "a"}]}},

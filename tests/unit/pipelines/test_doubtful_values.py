@@ -92,7 +92,7 @@ def test_an_optional_input_may_be_a_flag_but_no_operand() -> None:
     ],
 )
 def test_a_missing_value_inside_text(use: dict[str, Any]) -> None:
-    step = started({"a": SKIPPED, "b": JOB | use}).step("b")
+    step = started({"a": SKIPPED, "b": JOB | use | {"depends": "a.ended"}}).step("b")
     assert (step.state, messages(step)) == ("running", (f'{GAP}"{PATH}"',))
 
 

@@ -51,10 +51,6 @@ def test_it_means(text: str, wanted: bool) -> None:
         ("a = b", 'can\'t read "= b" (at character 3)'),
         ("f(1)", "expected &&, || or the end (at character 2)"),
         (
-            "a" * 5_000,
-            "the expression is longer than 4096 bytes (EXPRESSION_BYTES) (at character 1)",
-        ),
-        (
             "(" * 40 + "a" + ")" * 40,
             "the expression is nested deeper than 32 (EXPRESSION_DEPTH) (at character 34)",
         ),

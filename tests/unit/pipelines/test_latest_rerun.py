@@ -85,7 +85,7 @@ def test_a_fix_in_shared_files_need_not_repeat_the_training(since, kept):
     assert fix(world, steps, since, files=[{"set": B}])[0] == kept
 
 
-@pytest.mark.parametrize("use", [{"input": "${inputs.lr}"}, {"if": "inputs.lr == 2"}, {}])
+@pytest.mark.parametrize("use", [{"input": "${inputs.lr}"}, {"if": "inputs.lr != 3"}, {}])
 def test_a_new_default_repeats_the_steps_that_read_it(use):
     steps = STEPS | {"train": JOB | use}
     world = failed(steps, inputs={"properties": {"lr": {}, "old": {}}}, given={"old": 1})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Any
 
 from actors.core import dag
@@ -74,6 +75,16 @@ class World(Given):
         """Advance as far as it goes."""
         while (txn := self.advance()) is not None:
             self.commit(txn)
+
+    def play(self, failing: Container[str] = ()) -> set[str]:
+        """End each step's job with an output, until the run is over. Return the steps that ran."""
+        ran: set[str] = set()
+        self.go_on()
+        while names := [n for n, step in self.standing.steps.items() if step.state == "running"]:
+            self.end_job(names[0], "failed" if names[0] in failing else "succeeded", output="1")
+            ran.add(names[0])
+            self.go_on()
+        return ran
 
     def run_again(self, since: str = "failed", **more: Any) -> str:
         """Begin a rerun, which is the run from now on; return the id of the earlier one."""
