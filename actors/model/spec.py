@@ -52,6 +52,7 @@ __all__ = [
     "pool_executor",
 ]
 
+USUAL_UMASK: Final = 0o022
 KILL_GRACE_MS: Final = 10_000
 SAVE_GRACE_MS: Final = 60_000  # the default of a job with a checkpoint
 _INLINE_CHARACTERS: Final = 2048
@@ -191,7 +192,7 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     argv: Annotated[tuple[str, ...], CachePart("command")] = ()
     cwd: str | None = None
     user: str | None = None
-    umask: int = 0o077
+    umask: int = 0o077  # the parser gives a command or a Python job `USUAL_UMASK`
     kill_signal: Annotated[str, UNCACHED] = "TERM"
     kill_grace_ms: Annotated[int, UNCACHED] = KILL_GRACE_MS
     stdin: Literal["null", "input"] = "null"

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from actors.core.spec.shebang import script_in
+from actors.core.spec.shebang import shown_script
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.spec import JobSpec, Placement
 
@@ -100,7 +100,7 @@ def is_fan_out(job: Mapping[str, Any]) -> bool:
 
 def as_written(spec: JobSpec) -> dict[str, Any]:
     """Return those keys of a job that can have a sign, as a step has them."""
-    command = script_in(spec.argv) or spec.argv
+    command = shown_script(spec.argv) or spec.argv
     common = {"type": spec.type, "cwd": spec.cwd, "cmd": command, "environment": spec.environment}
     return spec.backend | common | {"isolated": spec.isolated}
 

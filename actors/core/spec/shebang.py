@@ -1,7 +1,8 @@
 """Turn a spec's script into a command line, with the interpreter that its `#!` line names.
 
 The interpreter gets the script as a file, which is the only form that every interpreter accepts.
-`/bin/sh` writes that file, so the command line works in containers and in pools too.
+`/bin/sh` writes that file, so the command line works in containers and in pools too. For a script
+without such a line, see `strict_shell.py`.
 """
 
 from __future__ import annotations
@@ -12,10 +13,12 @@ import textwrap
 from collections.abc import Sequence
 from typing import Final
 
+from actors.core.spec.strict_shell import strict_argv
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
 _SHELL: Final = ("/bin/sh", "-c")
+AS_TYPED: Final = "#!/bin/sh"  # the first line of a script that `/bin/sh -c` runs
 _SHEBANG: Final = re.compile(r"\ufeff?(?:[ \t\r]*\n)*([ \t]*)#!((?:[ \t]*/|\.*/|\w).*)")
 # The file beside the output is deleted with the attempt. A container's user may not write there.
 _SAVE: Final = (
@@ -25,12 +28,14 @@ _SAVE: Final = (
 
 
 def script_argv(script: str, *, keeps_shell: bool = False) -> tuple[str, ...]:
-    """Return the command line that runs a script. It always begins with `/bin/sh -c`.
+    """Return the command line that runs a script. It always begins with `/bin/sh`.
 
     A container needs `keeps_shell`, because its shell gives other processes time to stop.
     """
     found = _SHEBANG.match(script)
-    if found is None or found[0] == "#!/bin/sh":
+    if found is None:
+        return strict_argv(script)
+    if found[0] == AS_TYPED:
         return (*_SHELL, script)
     indent, line = found.groups()
     script = script[found.start(1) :]
@@ -50,11 +55,29 @@ def script_in(argv: Sequence[str], *, keeps_shell: bool = False) -> str | None:
     return None
 
 
+def shown_script(argv: Sequence[str], *, keeps_shell: bool = False) -> str | None:
+    """Like `script_in`, but also return a line that is given to `/bin/sh -c` as an argument."""
+    if tuple(argv[:-1]) == _SHELL and argv[-1].strip() and not _SHEBANG.match(argv[-1]):
+        return argv[-1]
+    return script_in(argv, keeps_shell=keeps_shell)
+
+
+def written_script(argv: Sequence[str]) -> str | None:
+    """Return a `shell` that has the same meaning as a command line, if there is one."""
+    script = shown_script(argv)
+    return script if script is None or script_in(argv) else f"{AS_TYPED}\n{script}"
+
+
+def command_line(spec: JobSpec) -> tuple[str, ...]:
+    """Return the command line that the spec of a command or a container gives."""
+    own = spec.backend
+    return (*spec.argv, *(own.get("entrypoint") or ()), *(own.get("command") or ()))
+
+
 def ignored_line_notice(spec: JobSpec) -> Notice | None:
     """Return a notice if `sh` takes a `#!` line for a comment, as in specs that 0.3.0 stored."""
-    own = spec.backend
-    argv = (*spec.argv, *(own.get("entrypoint") or ()), *(own.get("command") or ()))
-    if argv[:-1] != _SHELL or script_argv(argv[-1]) == argv:
+    argv = command_line(spec)
+    if argv[:-1] != _SHELL or not _SHEBANG.match(argv[-1]) or script_in(argv):
         return None
     return Notice(
         "ignored_shebang",

@@ -36,6 +36,7 @@ from actors.core.supervisor.pools.settings import PoolSettings
 from actors.errors import InvalidInput, TooLarge
 from actors.limits import ENVELOPE_BYTES
 from actors.model.end_cause import CTRL_C_TEXT
+from actors.model.failed_line import FailedLine
 from actors.model.gpu import GpuWorker
 from actors.model.level import FLOOR
 from actors.model.notice import Notice
@@ -133,6 +134,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     stopping_ms: int = 0  # how long it took to end after a kill or a limit
     has_folder_terms: bool = False  # its pool has applied `InPool.folder_terms`
     skipped_caches: tuple[tuple[str, int], ...] = ()  # by its pool, as `largest_caches` names them
+    failed_line: FailedLine | None = None  # the last one that the job's shell has reported
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

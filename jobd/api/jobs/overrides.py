@@ -112,14 +112,14 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         if "registration" in template.backend:  # its code has no written form
             sent = self._files_over(())
             stand_in = replace(template, backend={"code": "0"}, module_digest="", files=sent)
-        written = written_job(stand_in)
+        written = written_job(stand_in) | stand_in.backend  # a container keeps its entrypoint
         written["environment"] = written.get("environment", {}) | (self.environment or {})
         changes = {arguments_key(template): self.args, "tasks": self.tasks}
         written |= {key: value for key, value in changes.items() if value is not None}
         read = template_from_mapping(written, is_stored=True)
         return replace(
             template,
-            argv=read.argv,
+            argv=template.argv if self.args is None else read.argv,
             backend=template.backend if self.args is None else read.backend,
             environment=read.environment,
             secrets=read.secrets,

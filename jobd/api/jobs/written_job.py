@@ -7,7 +7,7 @@ from typing import Any, Final
 from msgspec.structs import asdict, replace
 
 from actors.core.spec.quantity import UNIT_MS
-from actors.core.spec.shebang import script_in
+from actors.core.spec.shebang import script_in, written_script
 from actors.core.text.sizes import UNIT_BYTES, exact_text
 from actors.model.job_files import Artifacts
 from actors.model.spec import SAVE_GRACE_MS, JobSpec, NodeLost, Trigger
@@ -76,11 +76,17 @@ def written_job(spec: JobSpec) -> dict[str, Any]:
 
 
 def _program(spec: JobSpec) -> dict[str, Any]:
-    if script := script_in(spec.argv):
+    if script := written_script(spec.argv):
         return {"shell": script} | spec.backend
     if spec.argv:
         cmd, *args = spec.argv
         return ({"cmd": cmd, "args": args} if args else {"cmd": cmd}) | spec.backend
+    own = dict(spec.backend)
+    entrypoint = own.pop("entrypoint", None) or ()
+    if entrypoint and (
+        script := script_in((*entrypoint, *own.get("command", ())), keeps_shell=True)
+    ):
+        return own | {"command": script}
     return spec.backend
 
 

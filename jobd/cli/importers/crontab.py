@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
+from actors.core.spec.shebang import AS_TYPED
 from actors.limits import CRON_EXPRESSIONS
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.importers.imported import ENTER_HOME, HOME_NOTE, USER_NOTE, Imported
@@ -164,19 +165,18 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
     if "CRON_TZ" not in settings:
         made.note(about, "cron uses the machine's local time, but JobD uses UTC: pass --timezone")
     script, shell = _with_input(command.rstrip(), given), settings.get("SHELL", "/bin/sh")
-    at_home = {}
+    at_home = ""
     if not settings.get("HOME"):
         made.note(about, HOME_NOTE)
         enter = "cd ~" if system else ENTER_HOME  # an account such as nobody has no home
-        at_home = _runs(f"{enter}; {script}", shell)
+        at_home = f"{enter}; "
     if system:
         made.note(about, USER_NOTE)
     spec = {
         "type": "command",
-        **_runs(script, shell),
+        **_runs(at_home + script, shell),
         "user": parts[count] if system else None,
         "cwd": settings.get("HOME"),
-        "umask": "022",
         "environment": {
             "PATH": "/usr/bin:/bin",
             **{key: value for key, value in settings.items() if key not in _OF_CRON},
@@ -189,10 +189,11 @@ def _line(made: Imported, about: str, line: str, settings: dict[str, str], *, sy
         },
     }
     if is_refused:
-        made.add_or_draft(_name(command), spec | at_home, about)
-    else:
-        made.add(_name(command), spec, by_digest=True)
-        made.specs[-1] |= at_home  # not in the digest, so that earlier imports keep their names
+        made.add_or_draft(_name(command), spec, about)
+        return
+    # The digest is that of the line as it was always written, so earlier imports keep their names.
+    runs = {"shell": script} if "shell" in spec else _runs(script, shell)
+    made.add(_name(command), spec, named_by=spec | runs | {"umask": "022"})
 
 
 def _perhaps_user(words: list[str]) -> str:
@@ -217,7 +218,7 @@ def _with_input(command: str, lines: list[str]) -> str:
 def _runs(command: str, shell: str) -> dict[str, Any]:
     """Return the keys of a spec that runs a command in a shell."""
     if PurePosixPath(shell).name == "sh":
-        return {"shell": command}
+        return {"shell": f"{AS_TYPED}\n{command}"}  # cron goes on after a failure
     return {"cmd": shell, "args": ["-c", command]}
 
 

@@ -8,6 +8,7 @@ from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 from typing import Any, Final
 
+from actors.core.spec.shebang import AS_TYPED
 from actors.core.supervisor.volume import volume_of
 from jobd.cli.importers.github_checkout import Repository, repository_of
 from jobd.cli.importers.github_expressions import (
@@ -343,7 +344,7 @@ class _Pipeline:
             self._made.note(self._name, f"set {name} in {_VARIABLES_FILE}, beside the spec")
         steps = list(map(mapping, listing(job.get("steps"))))
         artifacts = [path for step in steps for path in artifacts_of(step)]
-        runs: Values = {"type": "command", "shell": script, "umask": "022"}
+        runs: Values = {"type": "command", "shell": f"{AS_TYPED}\n{script}"}
         if container:
             runs = self._container(about, container, expressions, script)
         if artifacts:  # they are collected from the default working directory

@@ -59,11 +59,13 @@ class Imported:
         """The number of parts that were left out. A part may have several reasons."""
         return len({about for about, _ in self._left_out})
 
-    def add(self, name: str, spec: Mapping[str, Any], *, by_digest: bool = False) -> str:
+    def add(
+        self, name: str, spec: Mapping[str, Any], *, named_by: Mapping[str, Any] | None = None
+    ) -> str:
         """Add a spec without its empty values, and return its final name.
 
-        A name that the file gives is kept. If the name is generated (`by_digest`) or already taken,
-        a digest of the spec is appended to make it unique.
+        A name that the file gives is kept. If the name is generated or already taken, a digest of
+        the spec is appended to make it unique. A generated name has that of `named_by` instead.
 
         With numbered names such as `backup-2`, inserting a line would give one job's history and
         schedule to another job. With digests, an edited line becomes a new schedule, and
@@ -72,8 +74,10 @@ class Imported:
         said = without_empty(spec)
         wanted = _spelled(name)
         taken = {each["name"] for each in self.specs}
-        if by_digest or wanted in taken:
-            wanted = _with_digest(wanted, json.dumps([name, said], sort_keys=True))
+        if named_by or wanted in taken:
+            wanted = _with_digest(
+                wanted, json.dumps([name, without_empty(named_by or spec)], sort_keys=True)
+            )
         unique, number = wanted, 2
         while unique in taken:  # the very same spec again
             unique, number = f"{wanted}-{number}", number + 1

@@ -350,7 +350,6 @@ def _exec(made: Imported, name: str, driver: str, config: Values, task: Values) 
         "cmd": config.get("command"),
         "args": _words(config),
         "cwd": config.get("work_dir"),
-        "umask": "022",
     }
 
 

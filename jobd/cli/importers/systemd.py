@@ -120,7 +120,7 @@ class _Timer:
             "shell": self._script(is_at_home=directory == "~"),
             "user": self._one("User", self._filled),
             "cwd": None if directory == "~" else directory,
-            "umask": last.get("UMask", "022").zfill(3)[-3:],
+            "umask": last["UMask"].zfill(3)[-3:] if "UMask" in last else None,
             **self._environment(),
             **self._limits(),
             "retry": self._retry(),

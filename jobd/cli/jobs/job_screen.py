@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any, Final
 
 from actors.core.python.variables import ADDED_BY_CLIENT
+from actors.core.spec.shebang import shown_script
 from actors.core.text.sizes import size_text
 from jobd.cli.base.drawing.details import (
     Facts,
@@ -168,7 +169,7 @@ def _timeout(spec: dict[str, Any]) -> str:
 def _command(job: _Job, spec: dict[str, Any]) -> list[str]:
     """Prefer the spec, because the node shortens a job's `command`."""
     match spec.get("argv"):
-        case ["/bin/sh", "-c", str(script)]:
+        case [*argv] if script := shown_script(argv):
             lines = script.expandtabs().splitlines()
             if len(lines) <= _SCRIPT_LINES:
                 return lines

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from actors.core.spec.form import PROGRAM_KEYS
-from actors.core.spec.shebang import script_in
+from actors.core.spec.shebang import shown_script
 from jobd.cli.base.client import Client
 from jobd.cli.base.given_input import input_key
 from jobd.cli.specs.job_spec import (
@@ -83,7 +83,7 @@ def _has_shell_line(old: dict[str, Any]) -> bool:
     entrypoint = old.get("entrypoint")
     if not entrypoint:
         return False
-    return script_in((*entrypoint, *old.get("command", ())), keeps_shell=True) is not None
+    return shown_script((*entrypoint, *old.get("command", ())), keeps_shell=True) is not None
 
 
 def _sent_script(old: dict[str, Any], keys: dict[str, Any], sent: Sequence[str]) -> Path | None:

@@ -141,7 +141,7 @@ def command_words(job: dict[str, Any]) -> list[str]:
         if isinstance(value, str):
             words += [value] if key == "cmd" else words_of(value)
         for before, word in pairwise(["", *map(str, _items(value))]):
-            words += words_of(word) if before == "-c" else [word]
+            words += words_of(word) if before in ("-c", "-ec") else [word]
     return [part for word in words for part in word.split("=", 1)]
 
 

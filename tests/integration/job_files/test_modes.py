@@ -9,7 +9,7 @@ pytestmark = pytest.mark.shares_node
 
 @pytest.mark.parametrize("keys", [{}, {"checkpoint": {"folder": True}}])
 @pytest.mark.parametrize(
-    ("umask", "modes"), [(None, "700 600 700"), ("022", "755 644 755"), ("007", "770 660 770")]
+    ("umask", "modes"), [("077", "700 600 700"), (None, "755 644 755"), ("007", "770 660 770")]
 )
 def test_sent_files_follow_the_umask_but_secrets_stay_private(node, keys, umask, modes):
     node.call("PUT", "/secrets/modes", b"hush-hush", {"Content-Type": "application/octet-stream"})

@@ -151,7 +151,7 @@ def test_limits_and_the_umask_apply_to_one_job_only(node):
     """
     assert output_of(node, code, limits={"nofile": 50}, umask="027") == [50, 0o027]
     files, umask = output_of(node, code)
-    assert files > 50 and umask == 0o077
+    assert files > 50 and umask == 0o022
 
 
 def test_a_job_that_exceeds_its_memory_is_killed(node):

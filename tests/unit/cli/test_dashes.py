@@ -84,7 +84,10 @@ def test_a_containers_image_may_stand_on_either_side(served: Facade, jobctl: InP
 def test_one_string_is_run_by_the_containers_shell(served: Facade, jobctl: InProcess) -> None:
     ran = jobctl("job", "create", "j", "-t", "container", "alpine", "echo hi | wc -c")
     backend = spec_of(served, ran.text.strip())["backend"]
-    assert (backend["entrypoint"], backend["command"]) == (["/bin/sh", "-c"], ["echo hi | wc -c"])
+    assert (backend["entrypoint"], backend["command"]) == (
+        ["/bin/sh", "-ec"],
+        ["echo hi | wc -c", "jobd-script"],
+    )
 
 
 @pytest.mark.slow
@@ -94,7 +97,7 @@ def test_one_string_is_run_by_the_containers_shell(served: Facade, jobctl: InPro
         (["git", "log", "--", "x"], ["git", "log", "--", "x"]),
         (["--", "git", "log", "--", "x"], ["git", "log", "--", "x"]),
         (["--", "echo hi"], ["echo hi"]),
-        (["echo hi"], ["/bin/sh", "-c", "echo hi"]),
+        (["echo hi"], ["/bin/sh", "-ec", "echo hi", "jobd-script"]),
     ],
 )
 def test_run_takes_every_word_from_the_command_on(

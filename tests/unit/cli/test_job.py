@@ -22,7 +22,7 @@ from tests.unit.pipelines.over_http import DEMO, YAML, advance, end, trigger
 @pytest.mark.parametrize(
     ("words", "argv"),
     [
-        (["echo 'Hello, World!'"], ["/bin/sh", "-c", "echo 'Hello, World!'"]),
+        (["echo 'Hello, World!'"], ["/bin/sh", "-ec", "echo 'Hello, World!'", "jobd-script"]),
         (["--", "echo 'Hello'"], ["echo 'Hello'"]),
         (["--", "grep", "-r", "a b", "/srv"], ["grep", "-r", "a b", "/srv"]),
         (["true"], ["true"]),

@@ -214,7 +214,7 @@ def test_a_resumable_job_is_named_after_its_target(command, name):
         ("-e A=b --set environment.A=null --set environment.B=", "environment", {"B": ""}),
         ("--set labels.app.io/v=1.10", "labels", {"app.io/v": "1.10"}),
         ("--set 'args=[-l, 007]'", "argv", ["ls", "-l", "007"]),
-        ("--set 'shell=echo a'", "argv", ["/bin/sh", "-c", "echo a"]),
+        ("--set 'shell=echo a'", "argv", ["/bin/sh", "-ec", "echo a", "jobd-script"]),
         ("--get a --set artifacts.keep=1s", "artifacts", {"paths": ["a"], "keep_ms": 1000}),
         ("--set input.t=1 --set input.t_ms=true", "input", {"t": 1, "t_ms": True}),
         ("--set checkpoint.wait=null", "checkpoint", None),

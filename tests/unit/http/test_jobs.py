@@ -41,7 +41,7 @@ def test_yaml_body_is_a_spec_too(served: Facade) -> None:
     body = b"name: y\ntype: command\nshell: 'echo a | cat'\n"
     answer = served.api("POST", "/jobs", body, headers={"Content-Type": "application/yaml"})
     got = served.api("GET", f"/jobs/{answer.json['id']}")
-    assert got.json["spec"]["argv"] == ["/bin/sh", "-c", "echo a | cat"]
+    assert got.json["spec"]["argv"] == ["/bin/sh", "-ec", "echo a | cat", "jobd-script"]
 
 
 def test_all_problems_of_a_spec_come_with_their_places(served: Facade) -> None:

@@ -14,7 +14,7 @@ def test_plan_is_the_normal_form_and_the_outlook_and_no_job(served: Facade) -> N
     assert plan["spec"] == {
         "name": "j",
         "type": "command",
-        "argv": ["/bin/sh", "-c", "echo hi"],
+        "argv": ["/bin/sh", "-ec", "echo hi", "jobd-script"],
         "timeout_ms": 60_000,
     }
     assert (plan["state"], plan["fits"]) == ("pending", True)

@@ -26,7 +26,7 @@ from tests.unit.memory.node import NOW_MS
 PLAIN = "name: j\ntype: command\nshell: echo hi\n"
 JOB = f"# Grüße\n{PLAIN}"
 SPECS = [
-    """{name: a, type: command, cmd: ls, args: ["-l", "1.10"], cwd: /, user: me, umask: "022",
+    """{name: a, type: command, cmd: ls, args: ["-l", "1.10"], cwd: /, user: me, umask: "077",
     kill_signal: INT, kill_grace: 0s, stdin: input, limits: {fsize: 1001, nproc: 4},
     environment: {A_ms: "no", B: {secret: s}}, input: {wait_ms: 5}, labels: {a_ms: b},
     input_schema: {type: object}, output_schema: {}, trigger: {delay: 90s}, priority: 1,

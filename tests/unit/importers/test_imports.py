@@ -46,7 +46,7 @@ def test_a_system_crontab_names_users(capsys: pytest.CaptureFixture[str], tmp_pa
     file = tmp_path / "crontab"
     file.write_text("CRON_TZ=UTC\nHOME=/\n25 6 * * * root test -x /usr/sbin/anacron || true\n")
     code, out, _ = ran(capsys, "crontab", "--system", str(file))
-    assert (code, "user: root" in out, "shell: test -x" in out) == (0, True, True)
+    assert (code, "user: root" in out, "#!/bin/sh\n  test -x" in out) == (0, True, True)
     assert ran(capsys, "nomad", "--system", str(file))[0] == 64
 
 
@@ -121,7 +121,8 @@ def test_a_setting_holds_for_the_lines_below_it(
     file.write_bytes(b"\xef\xbb\xbf0 1 * * * a\r\nCRON_TZ=Asia/Tokyo\r\n0 2 * * * b\r\n")
     code, out, err = ran(capsys, "crontab", str(file))
     first, second = yaml.safe_load_all(out)
-    assert (code, first["shell"], second["shell"]) == (0, "cd ~ || exit; a", "cd ~ || exit; b")
+    start = "#!/bin/sh\ncd ~ || exit;"
+    assert (code, first["shell"], second["shell"]) == (0, f"{start} a", f"{start} b")
     assert ("timezone" in first["trigger"], second["trigger"]["timezone"]) == (False, "Asia/Tokyo")
     assert "line 1: cron uses the machine's local time" in err
 

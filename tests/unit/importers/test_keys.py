@@ -478,10 +478,10 @@ LINES: Final[dict[str, tuple[str, Values]]] = {
     "LOGNAME": ("LOGNAME=a\n0 3 * * * x", {"environment": {"PATH": "/usr/bin:/bin"}}),
     "five fields": ("-*/5 1-3 * jan mon,fri x", {"trigger": {"cron": "*/5 1-3 * jan mon,fri"}}),
     "@daily": ("@midnight x", {"trigger": {"cron": "@midnight"}}),
-    "user": ("0 3 * * * root /bin/x -a", {"user": "root", "shell": "/bin/x -a"}),
-    "command": ("0 3 * * * a | b && c", {"shell": "a | b && c"}),
-    "%": (r"0 3 * * * a \%d%b%c", {"shell": "{\na %d\n} <<'END'\nb\nc\nEND\n"}),
-    "-s": ("0 3 * * * -n -s x", {"shell": "x", "trigger": {"overlap": "skip"}}),
+    "user": ("0 3 * * * root /bin/x -a", {"user": "root", "shell": "#!/bin/sh\n/bin/x -a"}),
+    "command": ("0 3 * * * a | b && c", {"shell": "#!/bin/sh\na | b && c"}),
+    "%": (r"0 3 * * * a \%d%b%c", {"shell": "#!/bin/sh\n{\na %d\n} <<'END'\nb\nc\nEND\n"}),
+    "-s": ("0 3 * * * -n -s x", {"shell": "#!/bin/sh\nx", "trigger": {"overlap": "skip"}}),
 }
 NOTED_LINES: Final = {
     **{name: f"{name}=a\n0 3 * * * x" for name in ("MAILTO", "MAILFROM", "CONTENT_TYPE")},

@@ -48,6 +48,7 @@ def test_the_seeds_examples_work_as_written(type_: str) -> None:
             name="backup-database",
             type="command",
             argv=("pg_dump", "-h", "localhost", "mydb"),
+            umask=0o022,
             environment={"PGPASSWORD": "secret"},
             timeout_ms=3_600_000,
         ),
@@ -61,8 +62,8 @@ def test_a_containers_volumes_and_command_may_be_written_as_docker_takes_them() 
     assert spec.backend == {
         "image": "a",
         "volumes": [{"source": "/a", "target": "/b", "read_only": True}],
-        "entrypoint": ["/bin/sh", "-c"],
-        "command": ["a | b"],
+        "entrypoint": ["/bin/sh", "-ec"],
+        "command": ["a | b", "jobd-script"],
     }
     for wrong, why in (
         ({"volumes": ["/a"]}, "expected a volume such as ./src:/app"),
@@ -83,7 +84,7 @@ def test_what_runs() -> None:
     assert job().argv == ("true",)
     assert job(cmd="two words").argv == ("two words",)
     assert job(cmd="a", args=["-b", "", "c\nd"]).argv == ("a", "-b", "", "c\nd")
-    assert job(cmd=None, shell="one | line").argv == ("/bin/sh", "-c", "one | line")
+    assert job(cmd=None, shell="one | line").argv == ("/bin/sh", "-ec", "one | line", "jobd-script")
     assert problems(cmd=None) == ["$.cmd cmd or shell is missing"]
     assert problems(shell="x") == ["$.shell cmd and shell can't be combined"]
     assert problems(cmd=None, shell="x", args=["y"]) == [
@@ -112,7 +113,7 @@ def test_keys_of_another_type() -> None:
         ({"expires": "1d"}, "expires_ms", 86_400_000),
         ({"kill_grace": "0s"}, "kill_grace_ms", 0),
         ({"kill_signal": "SIGINT"}, "kill_signal", "INT"),
-        ({"umask": "022"}, "umask", 0o022),
+        ({"umask": "077"}, "umask", 0o077),
         ({"umask": "0777"}, "umask", 0o777),
         ({"stdin": "input"}, "stdin", "input"),
         ({"resources": {"cpu": 0.5, "memory": "512MiB"}}, "resources", Resources(500, 2**29)),

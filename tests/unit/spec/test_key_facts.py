@@ -48,7 +48,9 @@ RELEASED = [
 
 
 def as_job(job):
-    return job_from_mapping({"name": "a", **job}, now_ms=0)
+    """Return a job as it was stored when the default umask was 077."""
+    spec = job_from_mapping({"name": "a", **job}, now_ms=0)
+    return spec if "umask" in job else replace(spec, umask=0o077)
 
 
 def as_step(job):

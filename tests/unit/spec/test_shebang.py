@@ -10,6 +10,7 @@ import pytest
 
 from actors.core.job.attempt.launch import ending
 from actors.core.spec import job_from_mapping
+from actors.core.spec.strict_shell import in_strict_shell
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from jobd.api.jobs.written_job import written_job
 
@@ -43,7 +44,9 @@ def container(script):
 )
 def test_a_script_runs_in_its_interpreter(tmp_path, argv_of, script, code, output):
     env = {"PATH": os.defpath, "JOBD_OUTPUT": str(tmp_path / "output")}
-    ran = subprocess.run(argv_of(script), env=env, input=b"stdin", capture_output=True, check=False)
+    ran = subprocess.run(
+        in_strict_shell(argv_of(script)), env=env, input=b"stdin", capture_output=True, check=False
+    )
     assert (ran.returncode, ran.stdout.decode()) == (code, output)
 
 

@@ -14,6 +14,7 @@ from actors.backends.job_supervisor.containers.shell import (
     stop_signal,
     with_trap,
 )
+from actors.core.spec.strict_shell import in_strict_shell
 from actors.core.supervisor.launch import Launch
 
 # s6-overlay and systemd, which only work as process 1.
@@ -58,11 +59,20 @@ def own_command(launch: Launch, image: Image) -> tuple[str, ...]:
     if runs_line(command):  # a trap makes the shell wait for its program, which gets the signal too
         for number in sorted({signal.SIGHUP, stop_signal(launch.kill_signal)} - {signal.SIGKILL}):
             command = with_trap(command, int(number), grace_ms=0)
-    return (*entrypoint, *command)
+    return in_strict_shell((*entrypoint, *command))
 
 
 def program_of(launch: Launch, image: Image) -> Program:
     """Return the program of an attempt's container."""
+    program = _with_stop_signal(launch, image)
+    argv = program.argv(image)
+    strict = in_strict_shell(argv)
+    return (
+        program if strict == argv else program._replace(entrypoint=strict[:1], command=strict[1:])
+    )
+
+
+def _with_stop_signal(launch: Launch, image: Image) -> Program:
     container = launch.container
     assert container is not None, "a launch of this runner has a container"
     if launch.interactive:

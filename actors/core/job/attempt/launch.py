@@ -35,7 +35,8 @@ from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
-from actors.core.spec.shebang import ignored_line_notice
+from actors.core.spec.shebang import command_line, ignored_line_notice
+from actors.core.spec.strict_shell import script_failure
 from actors.core.store.level import level_of
 from actors.core.store.view import View
 from actors.core.supervisor.launch import InPool, Launch, PoolDataset, SecretValues, Volume
@@ -359,7 +360,14 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         return replace(failed, outcome="preempted", reason=SUSPENDED, exit_code=None, awaits=number)
     if reason == "input" and (call := spec.app_call) and call.first_version != call.version:
         return replace(failed, detail=misfit(call, call.version, failed.detail, of_arguments=True))
-    return _with_output(failed, exit_, spec, filed) if _is_success(exit_) else failed
+    if _is_success(exit_):
+        return _with_output(failed, exit_, spec, filed)
+    where = (
+        script_failure(command_line(spec), exit_.code, exit_.failed_line)
+        if reason == "exit"
+        else ""
+    )
+    return replace(failed, detail="; ".join(filter(None, (where, failed.detail))))
 
 
 def _is_lost_at_shutdown(exit_: ExitRecord, spec: JobSpec) -> bool:

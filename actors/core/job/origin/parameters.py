@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.core.spec.shebang import script_in
+from actors.core.spec.shebang import shown_script
 from actors.model.spec import JobSpec
 
 _WORD: Final = re.compile(r"""(?:"[^"]*"|'[^']*'|\S)+""")
@@ -30,7 +30,7 @@ def words_of(spec: JobSpec) -> list[str]:
         word for key in ("entrypoint", "command", "args") for word in spec.backend.get(key) or ()
     )
     argv = [*spec.argv, *own]
-    script = script_in(argv, keeps_shell=spec.type == "container")
+    script = shown_script(argv, keeps_shell=spec.type == "container")
     return argv if script is None else words_in(script)
 
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from actors.core.spec.shebang import script_in
+from actors.core.spec.shebang import shown_script
 from actors.model.job_files import FileSource
 from actors.model.run_changes import RunChanges
 from actors.model.spec import JobSpec
@@ -73,7 +73,7 @@ def changes_of_repeat(old: JobSpec, new: JobSpec) -> RunChanges | None:
         for name, value in new.environment.items()
         if name in before.variables or value != old.environment.get(name)
     ]
-    has_other_args = arguments_of(new) != arguments_of(old) and not script_in(new.argv)
+    has_other_args = arguments_of(new) != arguments_of(old) and not shown_script(new.argv)
     return replace(
         _with_edited_input(before, old.input, new.input),
         variables=tuple(sorted(variables)),

@@ -14,12 +14,13 @@ from actors.core.spec.job_types.volumes import VOLUMES, take_volumes
 from actors.core.spec.job_types.workspace import WORKSPACE, take_workspace
 from actors.core.spec.kinds import BOOLEAN, LINE, LINES, Field, list_of, record, text
 from actors.core.spec.problems import Problems
-from actors.core.spec.shebang import script_argv, script_in
+from actors.core.spec.shebang import script_argv, shown_script
+from actors.core.spec.strict_shell import in_strict_shell
 from actors.core.supervisor.cuda import cuda_variables
 from actors.core.supervisor.isolation import WITHOUT_USER, IsolationRules, isolated
 from actors.core.supervisor.launch import Launch, Packages
 from actors.limits import ARGV_BYTES, SPEC_BYTES
-from actors.model.spec import Checkpoint, JobSpec
+from actors.model.spec import USUAL_UMASK, Checkpoint, JobSpec
 from actors.model.type_keys import CommandKeys
 
 _DIRECTORY: Final = text(r"/.*", "an absolute path (a node can't resolve a relative one)")
@@ -29,7 +30,7 @@ _FORM: Final = {
     "shell": Field(
         "shell",
         SHELL_LINE,
-        "a script for `/bin/sh` or the interpreter in its `#!` line, instead of cmd and args",
+        "a script for `bash -eo pipefail` or for its `#!` line, instead of cmd and args",
     ),
     **PACKAGES,
     "workspace": WORKSPACE,
@@ -37,7 +38,7 @@ _FORM: Final = {
         "umask",
         text(r"0?[0-7]{3}", 'octal text such as "077"'),
         "an octal number, as text",
-        '"077"',
+        '"022"',
     ),
     "checkpoint": Field(
         "checkpoint",
@@ -61,8 +62,7 @@ _FORM: Final = {
 
 def take_process_keys(values: Values, problems: Problems) -> None:
     """Convert and check the keys that Python jobs share with commands."""
-    if "umask" in values:
-        values["umask"] = int(values["umask"], 8)
+    values["umask"] = int(values["umask"], 8) if "umask" in values else USUAL_UMASK
     if values.get("isolated") and values.get("user"):
         problems.add(("user",), WITHOUT_USER)
     take_volumes(values, problems)
@@ -97,10 +97,11 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
 
 
 def _summary(spec: JobSpec, keys: CommandKeys) -> str:
-    return script_in(spec.argv) or shlex.join(spec.argv[:SUMMARY_CHARS])
+    return shown_script(spec.argv) or shlex.join(spec.argv[:SUMMARY_CHARS])
 
 
 def _launch(launch: Launch, context: LaunchContext[CommandKeys, IsolationRules]) -> Launch:
+    launch = msgspec.structs.replace(launch, argv=in_strict_shell(launch.argv, launch.kill_signal))
     if (keys := context.keys).dependencies is not None:
         launch = msgspec.structs.replace(launch, packages=Packages(keys.dependencies, keys.python))
     return launch_process(launch, context)

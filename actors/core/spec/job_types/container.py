@@ -32,7 +32,7 @@ from actors.core.spec.kinds import (
     text,
 )
 from actors.core.spec.problems import Path, Problems
-from actors.core.spec.shebang import script_argv, script_in
+from actors.core.spec.shebang import script_argv, shown_script
 from actors.core.supervisor.container_rules import NO_BUILDS, PUSH_INSTEAD, ContainerRules
 from actors.core.supervisor.launch import (
     LEAST_SHM_BYTES,
@@ -108,7 +108,7 @@ _FORM: Final = {
     "command": Field(
         "command",
         either("a list, or a line for a shell", {list: list_of(LINES), str: SHELL_LINE}),
-        "the command: a list, or a script for `/bin/sh` or the interpreter in its `#!` line",
+        "the command: a list, or a script for `bash -eo pipefail` or for its `#!` line",
         "the image's own",
     ),
     "entrypoint": Field(
@@ -267,7 +267,7 @@ def _publish(port: int, own: Values, problems: Problems) -> None:
 
 def _summary(spec: JobSpec, keys: ContainerKeys) -> str:
     command = keys.command or ()
-    script = script_in((*(keys.entrypoint or ()), *command), keeps_shell=True)
+    script = shown_script((*(keys.entrypoint or ()), *command), keeps_shell=True)
     image = (keys.image,) if keys.build is None else ("--build", keys.build.context)
     return shlex.join((*image, *([script] if script else command))[:SUMMARY_CHARS])
 

@@ -39,6 +39,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
+from actors.core.spec.strict_shell import in_strict_shell
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.text.image_names import is_latest, registry_of
@@ -311,6 +312,9 @@ def _job(
     entrypoint, command = container.entrypoint, container.command
     if entrypoint == ():  # to Kubernetes, an empty list means the image's own
         entrypoint, command = command, None
+    elif entrypoint and command:
+        argv = in_strict_shell((*entrypoint, *command), launch.kill_signal)
+        entrypoint, command = argv[: len(entrypoint)], argv[len(entrypoint) :]
     has_work = launch.work is not None and launch.work.has_volume and not launch.folder
     job = {
         "name": JOB,

@@ -119,7 +119,8 @@ export function variablesPart(job?: SavedJob): Part<Values> {
   return ifChanged({ fields, read });
 }
 
-const isScript = ([program, flag]: string[] = []) => program === "/bin/sh" && flag === "-c";
+const isScript = ([program, flag]: string[] = []) =>
+  program === "/bin/sh" && (flag === "-c" || flag === "-ec");
 
 /** Return a job's arguments, or nothing if it takes none. */
 function argumentsOf({ type, argv = [], backend = {} }: SavedJob) {
