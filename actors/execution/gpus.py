@@ -12,16 +12,21 @@ if the card is `lost`, or `evicts` them because of a pause or the setting `forei
 doesn't stop them itself. After `CardsChanged`, the scheduler sends `Look` to the slots that hold
 GPUs, and those kill their attempts. An evicted job returns to the queue without using a retry.
 
+Before a slot starts a process on a GPU, it has the gate check CUDA (`cuda_checks.py` in the core).
+If that fails, the cards become `cordoned`, and the slot returns its attempt to the queue.
+
 A grant is part of the attempt's record, so it ends with the attempt at the latest, and survives a
 restart of the gate. A restarted gate has no cards until the next measurement. If the probe fails,
 the cards are `cordoned`, and running jobs continue.
 
 It takes:
 - `Measured` from the probe, or `Unmeasured` if the GPUs couldn't be read.
+- `CheckCuda` from a slot, and then `CudaChecked` from the probe.
 - `Report` from anyone who wants to know each card's state and holders.
 
 It sends:
 - `CardsChanged` to the scheduler, and `RecordChanged` to the node's agent, when a card changes.
+- `Look` to the slots that have asked for a check, once CUDA has worked.
 - `SubmitTxn` to the replica, to emit a `jobd:gpu:…` event when a card's state changes, or to record
   in a job that it doesn't use its GPU.
 
@@ -46,8 +51,9 @@ from msgspec.structs import replace
 from actors import addresses
 from actors.core.cluster.gpu_pause import paused
 from actors.core.gpu.cards import Cards, in_doubt, under_check
+from actors.core.gpu.cuda_checks import PassedCheck
 from actors.core.gpu.load import GpuLoad, gpu_load
-from actors.core.gpu.measurement import SLEEP_S, GpuProbe, Measured, Unmeasured
+from actors.core.gpu.measurement import SLEEP_S, CudaChecked, GpuProbe, Measured, Unmeasured
 from actors.core.gpu.meter import GpuMeter
 from actors.core.gpu.owner import Running
 from actors.core.gpu.unused import UnusedGpus
@@ -59,6 +65,7 @@ from actors.core.store.view import View
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.agent import RecordChanged
 from actors.execution.scheduler import CardsChanged
+from actors.execution.slot import CheckCuda, Look
 from actors.model import keys
 from actors.model.event import EventDraft
 from actors.model.gpu import Card, GpuGrant, GpuUse, GpuWorker
@@ -137,6 +144,8 @@ class Gpus(LoopActor):
         self._announced: tuple[Card, ...] = ()
         self._measured_offset_s: float | None = None
         self._measured_s: float | None = None
+        self._passed: PassedCheck | None = None
+        self._awaiting_check: set[int] = set()  # slots
         self.meter = GpuMeter()
 
     @property
@@ -174,6 +183,12 @@ class Gpus(LoopActor):
         readings = self.meter.readings
         return gpu_load(mark_of(attempt), readings, self._running() if readings else {})
 
+    def needs_check(self, attempt: str, submitted_s: float) -> bool:
+        """Return whether an attempt must wait for a check of CUDA. A worker's call never does."""
+        if attempt in self._workers().values():
+            return False
+        return not (self._passed and self._passed.counts_for(submitted_s, self.clock.monotonic_s()))
+
     def on_start(self) -> Effects:
         """Start the probe that measures the GPUs."""
         self._probe.open()
@@ -199,8 +214,27 @@ class Gpus(LoopActor):
         self._measured_offset_s = None
         self.meter.read((), {})
         self._unused.interrupt()
+        if message.has_driver and not self._cards.present:
+            entry = self._view.get(keys.node(self._node))
+            profile = entry and entry.record.profile
+            self._cards.assume(profile.cards if profile else ())
         self._cards.unmeasured(message.reason, self.clock.now_ms())
         return self._changed()
+
+    @handles(CheckCuda)
+    def check_cuda(self, message: CheckCuda, context: Context) -> Effects:
+        """Have the probe check CUDA for a slot."""
+        self._awaiting_check.add(message.slot)
+        self._probe.check_cuda()
+        return None
+
+    @handles(CudaChecked)
+    def cuda_checked(self, message: CudaChecked, context: Context) -> Effects:
+        """Let the slots go on if CUDA works. Otherwise the next measurement cordons the cards."""
+        now_s, slots = self.clock.monotonic_s(), sorted(self._awaiting_check)
+        self._passed = PassedCheck(now_s - message.took_s, now_s) if message.works else None
+        self._awaiting_check.clear()
+        return [Tell(addresses.slot(slot), Look()) for slot in slots if message.works]
 
     @handles(_Look)
     def look(self, message: _Look, context: Context) -> Effects:
@@ -265,6 +299,9 @@ class Gpus(LoopActor):
     def _record_unused(
         self, measured: Measured, calls: Mapping[GpuWorker, str]
     ) -> Iterator[Effect]:
+        if measured.cuda_problem:  # the job isn't to blame
+            self._unused.interrupt()
+            return
         attempts: dict[int, str] = {}
         held: dict[int, tuple[GpuGrant, ...]] = {}
         for key, entry in self._view.scan(keys.ATTEMPTS):

@@ -32,6 +32,7 @@ It takes:
 It sends:
 - `Follow`, `Start`, `SetTimeout`, `Kill`, and finally `Ack` or `Unfollow` to that link.
 - `RunFileTask` for the job's files, `Fetch` for a batch of records, and `Archive` for the log.
+- `CheckCuda` to the GPU gate before it starts a process on a GPU. The gate responds with `Look`.
 - The finish to the store. That transaction deletes the attempt, and ends or retries the job.
 - `SlotFree` to the scheduler.
 
@@ -58,13 +59,14 @@ import msgspec
 
 from actors import addresses, limits
 from actors.core import job
+from actors.core.gpu.cuda_checks import start_obstacle
 from actors.core.gpu.eviction import gives_way
 from actors.core.job.attempt.abandonment import Awaited
 from actors.core.job.attempt.launch import in_pool
 from actors.core.job.files.value_files import may_have_result_files
 from actors.core.job.finish import LOST
 from actors.core.job.outages.local_stops import LocalStops
-from actors.core.job.stopping.stop_reasons import NO_CHECKPOINT
+from actors.core.job.stopping.stop_reasons import NO_CHECKPOINT, eviction
 from actors.core.python.worker_settings import worker_files
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.view import View
@@ -135,6 +137,12 @@ class SlotFree(msgspec.Struct, frozen=True):
     attempt: str
 
 
+class CheckCuda(msgspec.Struct, frozen=True):
+    """To the GPU gate: this slot waits for a check of CUDA."""
+
+    slot: int
+
+
 _Tag = ArchiveStep | BatchStep | EndStep | FilesStep
 
 
@@ -143,7 +151,7 @@ class ExecutorSlot(LoopActor):
 
     While the node `is_worker`, a voter gets copies of its logs and outputs. `awaited` returns the
     jobs for which an attempt has waited since a monotonic time. `share_bytes` is the node's
-    share for files.
+    share for files. `needs_cuda_check` is the GPU gate's `needs_check`.
     """
 
     is_urgent = True
@@ -164,6 +172,7 @@ class ExecutorSlot(LoopActor):
         job_types: Mapping[str, JobType[Any, Any]] = JOB_TYPES,
         directories: WorkingDirectories | None = None,
         share_bytes: int = 0,
+        needs_cuda_check: Callable[[str, float], bool] = lambda attempt, submitted_s: False,
     ) -> None:
         super().__init__()
         self._view = view
@@ -177,6 +186,7 @@ class ExecutorSlot(LoopActor):
         self._awaited_since = awaited
         self._directories = directories
         self._share_bytes = share_bytes
+        self._needs_cuda_check = needs_cuda_check
         self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, directories)
         self._is_cut_off = False
         self._machine_stops = False
@@ -375,6 +385,9 @@ class ExecutorSlot(LoopActor):
         if files is not None and not files.is_prepared:
             yield from files.prepare(adopts=adopts, is_held=supervisor.held is not None)
             return
+        if supervisor.held is None and (check := list(self._check_cuda(attempt))):
+            yield from check
+            return
         try:
             launch = self._launch(attempt, adopts=adopts)
         except Unavailable:
@@ -388,6 +401,21 @@ class ExecutorSlot(LoopActor):
             yield from files.copy_while(is_running=True)
         if adopts:
             yield from self._compare(attempt)  # it may have to be killed
+
+    def _check_cuda(self, attempt: SlotAttempt) -> Iterator[Effect]:
+        """Yield nothing if the attempt may start. Otherwise wait for a check, or requeue it."""
+        claim, entry = self._view.get(attempt.key), self._view.get(keys.job(attempt.job_id))
+        if claim is None or entry is None or not claim.record.gpus:
+            return
+        age_s = (self.clock.now_ms() - entry.record.submitted_ms) / 1000
+        submitted_s = min(self.clock.monotonic_s() - age_s, attempt.began_s)  # clocks may differ
+        if not self._needs_cuda_check(attempt.key, submitted_s):
+            return
+        if obstacle := start_obstacle(claim.record.gpus, self._cards()):
+            yield from self._kill(attempt, eviction(obstacle))
+        else:
+            yield Tell(addresses.GPUS, CheckCuda(self._index))
+        yield After(_RETRY_S, Look(), key="look")
 
     def _launch(self, attempt: SlotAttempt, *, adopts: bool) -> Launch:
         """Return what to run, with its secrets decrypted. Raises Unavailable without their key."""

@@ -42,6 +42,12 @@ def cdi_file(configured: Sequence[str] = ()) -> Finding:
 def _freshness(file: CdiFile) -> Finding:
     if not file.missing:
         return ok("toolkit", f"{file.path} describes the GPUs to the container engine")
+    if all(path.endswith("/socket") for path in file.missing):
+        return warning(
+            "toolkit",
+            f"{file.path} names {file.missing[0]}, whose service isn't running",
+            "Start that service, or restart the machine if NVIDIA's driver has been updated.",
+        )
     return warning(
         "toolkit",
         f"{file.path} is out of date: it names {file.missing[0]}, which doesn't exist",

@@ -22,7 +22,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.backends.machine.wsl import is_wsl
-from actors.core.gpu.measurement import Measured, Unmeasured
+from actors.core.gpu.measurement import CudaChecked, Measured, Unmeasured
 
 _log: Final = logging.getLogger(__name__)
 _LIBRARY: Final = "libnvidia-ml.so.1"
@@ -36,7 +36,7 @@ _LINE_BYTES: Final = 1 << 20
 _FIRST_PAUSE_S: Final = 0.5
 _LONGEST_PAUSE_S: Final = 60.0
 _REAP_S: Final = 0.02
-_DECODER: Final = msgspec.json.Decoder(Measured | Unmeasured)
+_DECODER: Final = msgspec.json.Decoder(Measured | Unmeasured | CudaChecked)
 
 
 def has_driver(environment: Mapping[str, str]) -> bool:
@@ -61,11 +61,13 @@ class Probe:
     def __init__(
         self,
         beside: Callable[[Coroutine[Any, Any, None]], asyncio.Task[None]],
-        tell: Callable[[Measured | Unmeasured], None],
+        tell: Callable[[Measured | Unmeasured | CudaChecked], None],
     ) -> None:
         self._beside = beside
         self._tell = tell
         self._watching: asyncio.Task[None] | None = None
+        self._requests: asyncio.StreamWriter | None = None
+        self._is_checking = False
         self._trouble = ""
         self._owned: dict[str, socket.socket | None] = {}
 
@@ -73,6 +75,12 @@ class Probe:
         """Begin, unless that is done."""
         if self._watching is None:
             self._watching = self._beside(self._watch())
+
+    def check_cuda(self) -> None:
+        """Ask the process for a check, unless it is busy with one."""
+        if self._requests is not None and not self._is_checking:
+            self._is_checking = True
+            self._requests.write(b"\n")
 
     async def close(self) -> None:
         """End the process."""
@@ -107,11 +115,13 @@ class Probe:
         """Start a process, and pass on what it measures until nothing is left of it."""
         pid, output = _start()
         reader, writer = await asyncio.open_connection(sock=output, limit=_LINE_BYTES)
+        self._requests, self._is_checking = writer, False
         try:
             await self._read(reader)
         except TimeoutError:
             self._say(Unmeasured("the NVIDIA driver is not responding"))
         finally:
+            self._requests = None
             writer.close()
             os.kill(pid, signal.SIGKILL)
         status = await _end_of(pid)
@@ -121,15 +131,20 @@ class Probe:
             )
 
     async def _read(self, reader: asyncio.StreamReader) -> None:
-        """Pass on each line. Raises TimeoutError when none comes for too long."""
-        within_s = _FIRST_S
+        """Pass on each line. Raises TimeoutError when no measurement comes for too long."""
+        loop = asyncio.get_running_loop()
+        deadline_s = loop.time() + _FIRST_S
         while True:
-            async with asyncio.timeout(within_s):
+            async with asyncio.timeout_at(deadline_s):
                 line = await reader.readline()
             if not line.endswith(b"\n"):
                 return
-            self._say(_DECODER.decode(line))
-            within_s = _SILENT_S
+            if isinstance(said := _DECODER.decode(line), CudaChecked):
+                self._is_checking = False
+                self._tell(said)
+            else:
+                self._say(said)
+                deadline_s = loop.time() + _SILENT_S
 
     def _say(self, what: Measured | Unmeasured) -> None:
         trouble = what.reason if isinstance(what, Unmeasured) else ""
@@ -164,7 +179,7 @@ class Probe:
 
 
 def _start() -> tuple[int, socket.socket]:
-    """Return a new process, and what it writes to. Raises OSError."""
+    """Return a new process, and the socket of its input and output. Raises OSError."""
     ours, theirs = socket.socketpair()
     with theirs:
         try:
@@ -172,7 +187,7 @@ def _start() -> tuple[int, socket.socket]:
                 sys.executable,
                 (sys.executable, "-I", "-m", "actors.backends.gpu", "--node", str(os.getpid())),
                 os.environ,
-                file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), 1)],
+                file_actions=[(os.POSIX_SPAWN_DUP2, theirs.fileno(), to) for to in (0, 1)],
                 setpgroup=0,  # a Ctrl-C is for the node
                 setsigmask=(),
                 setsigdef=(signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE),

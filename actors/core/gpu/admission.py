@@ -121,7 +121,8 @@ def lack(request: GpuRequest, rooms: Sequence[CardRoom]) -> GpuLack | None:
     if not rooms:
         return GpuLack("the node has no GPU", permanent=True)
     wanted = f"needs {_request_text(request)}"
-    if len(rooms) < request.count:
+    is_known = not any(_is_unknown(room.card) for room in rooms)
+    if is_known and len(rooms) < request.count:
         return GpuLack(f"{wanted}: it has {len(rooms)}", permanent=True)
     found = [(room, obstacle) for room in rooms if (obstacle := _obstacle(request, room))]
     if len(rooms) - len(found) >= request.count:
@@ -132,7 +133,8 @@ def lack(request: GpuRequest, rooms: Sequence[CardRoom]) -> GpuLack | None:
     ]
     if len(found) > _CARDS_TOLD:
         told.append(f"{len(found) - _CARDS_TOLD} more can't be used either")
-    return GpuLack(f"{wanted}: {'; '.join(told)}", len(rooms) - never < request.count)
+    is_permanent = is_known and len(rooms) - never < request.count
+    return GpuLack(f"{wanted}: {'; '.join(told)}", is_permanent)
 
 
 def _used_bytes(card: Card) -> int:
@@ -149,7 +151,14 @@ def _grant(request: GpuRequest, room: CardRoom) -> GpuGrant:
 
 def _obstacle(request: GpuRequest, room: CardRoom) -> str:
     """Return what keeps a request from a card, empty when nothing does."""
+    if _is_unknown(room.card):
+        return "state"
     return _wrong_card(request, room.card) or _no_room(request, room)
+
+
+def _is_unknown(card: Card) -> bool:
+    """Whether a card has never been measured. It may stand for any number of any kind."""
+    return not card.name and card.state == "cordoned"
 
 
 def _wrong_card(request: GpuRequest, card: Card) -> str:

@@ -5,11 +5,13 @@ Rules:
   other failure to read it only cordons the GPU, so its jobs continue.
 - A missing GPU is forgotten once a new GPU has taken its index and no attempt holds it.
 - All GPUs are cordoned while CUDA can't start, because many programs would silently use the CPU.
+- A node whose driver fails from the start reports the GPUs that it last had, or else one unknown
+  GPU, so that their cordon can name the cause.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from msgspec.structs import astuple, replace
@@ -65,6 +67,7 @@ class Cards:
         self._thresholds = thresholds
         self._followed: dict[str, _Followed] = {}
         self._present: dict[str, Card] = {}
+        self._is_assumed = False
 
     @property
     def present(self) -> tuple[Card, ...]:
@@ -73,7 +76,8 @@ class Cards:
 
     def measured(self, measured: Measured, running: Mapping[int, Running], now_ms: int) -> None:
         """Take a measurement. `running` has the attempts of this node by their marks."""
-        before = self._present
+        before = {} if self._is_assumed else self._present
+        self._is_assumed = False
         measured = replace(
             measured, lost=_by_uuid(measured.lost, before), unread=_by_uuid(measured.unread, before)
         )
@@ -90,6 +94,11 @@ class Cards:
                 found[uuid] = card
         self._followed = {uuid: self._followed[uuid] for uuid in found}
         self._present = {uuid: _dated(c, before.get(uuid), now_ms) for uuid, c in found.items()}
+
+    def assume(self, recorded: Sequence[Card]) -> None:
+        """Take the GPUs that the node last had as present, until a measurement replaces them."""
+        self._present = {card.uuid: card for card in recorded or [Card(unnamed(0), 0, "", 0)]}
+        self._is_assumed = True
 
     def unmeasured(self, reason: str, now_ms: int) -> None:
         """Have nothing start on any card while nobody can say how it is."""

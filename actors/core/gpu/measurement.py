@@ -80,6 +80,14 @@ class Unmeasured(msgspec.Struct, frozen=True, array_like=True, tag=True):
     """Nothing can be read at the moment, and why. The probe tries again by itself."""
 
     reason: str
+    has_driver: bool = True  # without a loaded driver, the machine may have no GPU at all
+
+
+class CudaChecked(msgspec.Struct, frozen=True, array_like=True, tag=True):
+    """The result of a check that was asked for. The next measurement has the cause of a failure."""
+
+    works: bool
+    took_s: float
 
 
 class GpuProbe(Protocol):
@@ -87,3 +95,6 @@ class GpuProbe(Protocol):
 
     def open(self) -> None:
         """Begin, as soon as this machine has NVIDIA's driver."""
+
+    def check_cuda(self) -> None:
+        """Check CUDA now, unless a check is under way or nothing is being measured."""

@@ -32,7 +32,7 @@ GPU_LAYOUT: Final = Layout(
 
 def model_of(gpu: dict[str, Any]) -> str:
     """Return a GPU's name without its brand, such as `RTX 4090`."""
-    return str(gpu["name"]).removeprefix("NVIDIA ").removeprefix("GeForce ")
+    return str(gpu["name"]).removeprefix("NVIDIA ").removeprefix("GeForce ") or "unknown GPU"
 
 
 def use_text(use: dict[str, Any]) -> str:

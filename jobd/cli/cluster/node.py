@@ -34,7 +34,6 @@ from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import once_per_change, watch, watch_option
 from jobd.cli.cluster import node_changes, node_disk
-from jobd.cli.cluster.attention import attention_lines
 from jobd.cli.cluster.draining import await_drain
 from jobd.cli.cluster.node_names import node_id
 from jobd.cli.cluster.node_screen import NODES, node_screen, node_state
@@ -44,7 +43,12 @@ from jobd.cli.cluster.sole_copies import (
     note_sole_copies,
     note_stranded,
 )
-from jobd.cli.cluster.status_screen import read_overview, status_notices, status_screen
+from jobd.cli.cluster.status_screen import (
+    problem_lines,
+    read_overview,
+    status_notices,
+    status_screen,
+)
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
@@ -81,7 +85,7 @@ def status(session: Session, watching: bool, form: str) -> None:
     node's status.
     """
     overview = once_per_change(lambda: read_overview(session.client))
-    table = once_per_change(lambda: attention_lines(session.client))
+    table = once_per_change(lambda: problem_lines(session.client))
 
     def lines(body: dict[str, Any]) -> list[str]:
         if is_screen(form):

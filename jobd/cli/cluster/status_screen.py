@@ -20,11 +20,18 @@ from jobd.cli.base.gpu_text import model_of
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import age
 from jobd.cli.base.screen_reads import if_available
-from jobd.cli.cluster.attention import Attention, problem_text, read_attention, work_of
+from jobd.cli.cluster.attention import (
+    Attention,
+    attention_lines,
+    problem_text,
+    read_attention,
+    work_of,
+)
 from jobd.cli.cluster.node_screen import node_state
 from jobd.client.endpoints import Ops
 
 _NAMED_NODES: Final = 5
+_FAULTY: Final = ("cordoned", "lost")  # states of a GPU
 _UNFINISHED: Final = ("running", "pending", "waiting", "scheduled")
 _Item = dict[str, Any]
 
@@ -48,10 +55,19 @@ def read_overview(client: Client) -> Overview:
         attention=read_attention(client),
         user=if_available(client, Ops.get_session()).get("name", ""),
         nodes=if_available(client, Ops.list_nodes()).get("items", []),
-        gpus=if_available(client, Ops.list_gpus()).get("items", []),
+        gpus=_read_gpus(client),
         upcoming=if_available(client, Ops.list_upcoming(limit=1)).get("items", []),
         in_pools=_waiting_in_pools(client),
     )
+
+
+def problem_lines(client: Client) -> list[str]:
+    """Return what needs attention, for an output that isn't a screen."""
+    return [*_gpu_problems(_read_gpus(client)), *attention_lines(client)]
+
+
+def _read_gpus(client: Client) -> list[_Item]:
+    return list(if_available(client, Ops.list_gpus()).get("items", ()))
 
 
 def _waiting_in_pools(client: Client) -> int:
@@ -69,9 +85,8 @@ def status_screen(status: _Item, overview: Overview) -> list[str]:
     counts.update(running=-unstarted, waiting=unstarted)
     jobs = tally(counts)
     upcoming = [f"{fire['schedule']} {relative(fire['due_at'])}" for fire in overview.upcoming]
-    problems = sections(
-        warnings(_own_problems(status, overview.attention)), _attention(overview.attention)
-    )
+    own = [*_own_problems(status, overview.attention), *_gpu_problems(overview.gpus)]
+    problems = sections(warnings(own), _attention(overview.attention))
     if not problems and overview.attention.is_known:
         problems = [f"{mark('ok')} Nothing needs attention"]
     return sections(
@@ -98,6 +113,12 @@ def _own_problems(status: _Item, attention: Attention) -> list[str]:
         duration = span(isolated_ms / 1000)
         problems.append(f"{status['name']} has been cut off from the cluster for {duration}")
     return [*problems, *(notice.line for notice in status_notices(status))]
+
+
+def _gpu_problems(gpus: list[_Item]) -> Iterator[str]:
+    for gpu in gpus:
+        if gpu["state"] in _FAULTY:
+            yield f"GPU {gpu['index']} of {gpu['node_name']} is {gpu['state']}: {gpu['reason']}"
 
 
 def status_notices(status: _Item) -> Iterator[Notice]:
@@ -180,7 +201,9 @@ def _nodes_in(state: str, names: list[str]) -> str:
 
 def _gpu(gpu: _Item) -> str:
     notes = [display_name(job) for job in gpu["jobs"]]
-    if gpu["state"] != "ok":
+    if gpu["state"] in _FAULTY:  # the screen begins with the reason
+        notes.append(gpu["state"])
+    elif gpu["state"] != "ok":
         notes.append(gpu["reason"] or gpu["state"])
     if not notes:
         notes.append("no jobs")

@@ -105,6 +105,7 @@ def start_execution(
         is_worker=peers.is_worker,
         awaited=awaited,
         share_bytes=share_bytes,
+        needs_cuda_check=lambda attempt, submitted_s: gpus().needs_check(attempt, submitted_s),
         directories=start_working_directories(
             actors, state, peers, data, settings, vault, folders, trees
         ),

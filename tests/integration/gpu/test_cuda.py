@@ -5,7 +5,7 @@ import time
 import pytest
 
 from actors.backends.gpu import cuda
-from tests.integration.node_process import NodeProcess, until
+from tests.integration.node_process import until
 from tests.support.nvml.cuda import install_cuda
 from tests.support.nvml.machine import RTX_4090
 
@@ -35,25 +35,12 @@ def test_cuda_is_checked_after_a_sleep_and_until_it_is_repaired(check, machine, 
 
 def test_a_hanging_check_stops_no_measurement_and_is_replaced(check, machine, monkeypatch):
     machine.set(RTX_4090, cuInit=-1)
-    monkeypatch.setattr(cuda, "_FIRST_S", 0.5)
+    for name, seconds in {"_FIRST_S": 0.5, "_SLOW_S": 1, "_HUNG_S": 1}.items():
+        monkeypatch.setattr(cuda, name, seconds)
     assert "hasn't started yet" in check.problem().text
     machine.set(RTX_4090)
-    monkeypatch.setattr(cuda, "_HUNG_S", 0)
     until(lambda: check.problem() is None)
-
-
-def test_a_job_waits_until_cuda_is_repaired(machine, tmp_path):
-    install_cuda(machine)
-    machine.set(RTX_4090, cuInit=999)
-    node = NodeProcess(tmp_path / "node")
-    node.environment = machine.environment
-    try:
-        node.start()
-        (event,) = until(lambda: node.call("GET", "/events?types=jobd:gpu:cordoned")["items"])
-        assert "cuInit returned 999" in event["data"]["reason"]
-        job = node.submit(shell="true", resources={"gpu": 1})
-        until(lambda: "nvidia_uvm" in str(node.call("GET", f"/jobs/{job}/explain")))
-        machine.set(RTX_4090)
-        assert node.ended(job)["state"] == "succeeded"
-    finally:
-        node.end()
+    machine.set(RTX_4090, cuInit=-1)
+    assert not check.works_now()
+    monkeypatch.setattr(cuda, "_AGAIN_S", 60)
+    assert "crashed or hung" in check.problem().text

@@ -4,6 +4,7 @@
  * if the process runs in a container.
  *
  * The line `cuInit N` in the state of `driver.c` makes that call return N, hang (-1) or crash (-2).
+ * Each call appends a byte to the file `$NVML_STATE.inits`.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,7 +25,15 @@ static int wanted_error(void) {
     return error;
 }
 
+static void count_init(void) {
+    char path[4096], *state = getenv("NVML_STATE");
+    FILE *inits = NULL;
+    if (state && snprintf(path, sizeof path, "%s.inits", state) > 0) inits = fopen(path, "a");
+    if (inits) fputc('.', inits), fclose(inits);
+}
+
 int cuInit(unsigned flags) {
+    count_init();
     const char *visible = getenv("CUDA_VISIBLE_DEVICES");
     int error = visible && !*visible ? NO_DEVICE : wanted_error();
     if (error == -1) pause();

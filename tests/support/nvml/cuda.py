@@ -24,6 +24,11 @@ def install_cuda(machine: Machine) -> Path:
     return library
 
 
+def inits(machine: Machine) -> int:
+    """Return how often `cuInit` has been called."""
+    return len(Path(machine.environment["NVML_STATE"] + ".inits").read_bytes())
+
+
 @contextmanager
 def with_cuda(machine: Machine) -> Iterator[Path]:
     """Yield the library. Meanwhile, the machine's only card shows the allocations made with it."""

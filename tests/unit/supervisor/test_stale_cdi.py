@@ -19,7 +19,6 @@ from jobd.doctor.toolkit import cdi_file, toolkit
         "failed to fulfil mount request: open /usr/lib/libcuda.so.580.9: no such file or directory",
         "stat /lib/firmware/nvidia/550.78/gsp_ga10x.bin: no such file or directory",
         "crun: cannot stat `/usr/share/vulkan/icd.d/nvidia_icd.json`: No such file or directory",
-        "open /run/nvidia-persistenced/socket: no such file or directory",
         'failed to stat CDI host device "/dev/dri/card1": no such file or directory',
     ],
 )
@@ -27,6 +26,24 @@ def test_the_error_says_to_regenerate_the_file(error):
     assert "nvidia-ctk cdi generate" in str(cannot(NOT_STARTED, error))
     program = 'exec: "/usr/bin/nvidia-smi": no such file or directory'
     assert "exists in the image" in str(cannot(NOT_STARTED, program))
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        "nvidia-container-cli: initialization error: nvml error: driver/library version mismatch",
+        "open /run/nvidia-persistenced/socket: no such file or directory",
+    ],
+)
+def test_an_updated_driver_needs_a_restart_and_no_new_file(error):
+    said = str(cannot(NOT_STARTED, error))
+    assert "restart the" in said and "machine" in said and "cdi generate" not in said
+
+
+def test_the_doctor_blames_a_missing_socket_on_its_service(tmp_path):
+    mount = f"hostPath: {tmp_path}/nvidia-persistenced/socket"
+    (tmp_path / "nvidia.yaml").write_text(f"kind: nvidia.com/gpu\nmounts:\n- {mount}\n")
+    assert "restart the machine" in cdi_file([str(tmp_path)]).remedy
 
 
 @pytest.mark.parametrize("name", ["nvidia.yaml", "nvidia.json"])

@@ -19,8 +19,9 @@ NO_PODMAN_SECRETS: Final = (
 )
 _MISSING_DRIVER_FILE: Final = re.compile(
     r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/"
-    r"|/\w*nvidia[\w.]*\.json|/nvidia-\w+/socket|cdi host device).*no such file"
+    r"|/\w*nvidia[\w.]*\.json|cdi host device).*no such file"
 )
+_MISSING_DAEMON: Final = re.compile(r"/(nvidia-\w+)/socket.*no such file")
 _BUILD_ERROR: Final = re.compile(r"error\b|failed to |executor failed", re.IGNORECASE)
 # How BuildKit, Podman and the legacy builder report a `RUN` that failed.
 _FAILED_STEP: Final = re.compile(r"exit code: \d|exit status \d|non-zero code")
@@ -47,6 +48,11 @@ class _Known(NamedTuple):
 
 # The first match counts.
 _KNOWN: Final = (
+    _Known(
+        ("driver/library version mismatch",),
+        "spawn",
+        "NVIDIA's driver has been updated, so restart the node's machine",
+    ),
     _Known(
         ("sandbox image",),
         "spawn",
@@ -157,6 +163,9 @@ def cannot(what: str, why: str) -> CannotStartError:
     text = " ".join(why.split()).rstrip(". ")
     if _MISSING_DRIVER_FILE.search(text.lower()):
         return CannotStartError(f"{what}: {text}; {_REGENERATE_CDI}")
+    if daemon := _MISSING_DAEMON.search(text.lower()):
+        remedy = f"start the service {daemon[1]} on the node, or restart the machine"
+        return CannotStartError(f"{what}: {text}; {remedy} if NVIDIA's driver has been updated")
     for known in _KNOWN:
         if any(part in text.lower() for part in known.parts):
             return CannotStartError(
