@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from actors.core.dag.template import Ref, refs_in
+from actors.core.dag.free_text import FreeText, data_in
 from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.problems import format_path
 from actors.model.notice import Notice
@@ -26,10 +26,6 @@ _HARMLESS: Final = CODE | {
 }
 # Variables through which loaders and interpreters find code.
 _SEARCH_VARIABLE: Final = re.compile(r".*PATH|LD_.*|.*_OPT(ION)?S|BASH_ENV")
-_WORD_CLASS: Final = r"\[-?(?:[a-z]-[a-z]|[A-Z]-[A-Z]|[0-9]-[0-9]|[\w.]|\\[dw.-])++-?\]"
-_WORD_PART: Final = rf"(?:[\w+*?-]|\\[dw.-]|\{{[0-9,]+\}}|{_WORD_CLASS})"
-# An anchored pattern that allows nothing but letters, digits, `_`, `.` and `-`.
-_WORD_PATTERN: Final = re.compile(rf"\^(?:{_WORD_PART}|\((?:\?:)?(?:{_WORD_PART}|\|)*+\))*+\$")
 _RESTRICT_IT: Final = (
     "pass the value in the step's `input`, or use a pipeline input with an `enum`, a numeric "
     "type or a `pattern` such as ^[a-z0-9]+$"
@@ -41,12 +37,13 @@ def risky_templates(spec: PipelineSpec) -> Iterator[SpecWarning]:
 
     Outputs and items count too, because they may be derived from the inputs.
     """
+    free = FreeText(spec.inputs, spec.steps)
     for step in spec.steps:
         for key, value in step.job.items():
             deciding, arguments = _parts(step, key, value)
-            if _data_in(deciding):
+            if data_in(deciding):
                 remedy = "write that value in the spec"
-            elif any(_is_free(spec, step, ref) for ref in _data_in(arguments)):
+            elif any(free.is_in(step, ref) for ref in data_in(arguments)):
                 remedy = _RESTRICT_IT
             else:
                 continue
@@ -70,41 +67,3 @@ def _parts(step: StepSpec, key: str, value: Any) -> tuple[Any, Any]:
     if key == "args":
         return None, value
     return None if key in _HARMLESS else value, None
-
-
-def _data_in(value: Any) -> list[Ref]:
-    refs = (ref for _, ref in refs_in(value) if isinstance(ref, Ref))
-    return [ref for ref in refs if ref.root in ("inputs", "item") or ref.part == "output"]
-
-
-def _is_free(spec: PipelineSpec, step: StepSpec, ref: Ref) -> bool:
-    """Return whether the holder may be able to fill a template with any text."""
-    sources = [ref]
-    if ref.root == "item" and step.map is not None:
-        sources = _data_in(step.map.over)
-        if isinstance(step.map.over, str):  # the list is one value, which has the items
-            sources = [each._replace(path=(*each.path, 0, *ref.path)) for each in sources]
-    return not all(
-        source.root == "inputs" and _is_restricted(spec.inputs, source.path) for source in sources
-    )
-
-
-def _is_restricted(schema: Any, path: tuple[str | int, ...] = ()) -> bool:
-    """Return whether a JSON Schema certainly allows no free text at a path into its value."""
-    if not isinstance(schema, dict):
-        return False
-    if "enum" in schema or "const" in schema:
-        return True
-    for key, holds in (("allOf", any), ("anyOf", all), ("oneOf", all)):
-        if key in schema and holds(_is_restricted(each, path) for each in schema[key]):
-            return True
-    if path and isinstance(path[0], str):
-        return _is_restricted(schema.get("properties", {}).get(path[0]), path[1:])
-    restricted = {"boolean", "integer", "null", "number"}
-    if _WORD_PATTERN.fullmatch(schema.get("pattern", "")):
-        restricted.add("string")
-    items = [schema.get("items"), *schema.get("prefixItems", ())]
-    if all(_is_restricted(each, path[1:]) for each in items):
-        restricted.add("array")
-    types = schema.get("type")
-    return restricted.issuperset(types if isinstance(types, list) else [types])

@@ -84,6 +84,10 @@ CODES: Final[dict[str, str]] = {
     ),
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",
+    "text_as_code": (
+        "A program would run a template's or a sweep's text as code. JobD refuses the spec, unless "
+        "it ignores this code."
+    ),
     "uncollected_artifacts": (
         "A job on Kubernetes starts outside the folders from which JobD collects artifacts."
     ),

@@ -22,7 +22,6 @@ from actors.core.dag.step_references import step_references
 from actors.core.dag.sub_run_policy import POLICY_KEYS, policy_as_job
 from actors.core.dag.template import (
     Ref,
-    data_in_code,
     misnamed,
     refs_in,
 )
@@ -37,15 +36,16 @@ from actors.core.pipeline_spec.edges import edge_problems
 from actors.core.pipeline_spec.files import SharedFiles
 from actors.core.pipeline_spec.form import PIPELINE, STEP, STEP_NAME, only_waits
 from actors.core.pipeline_spec.ignoring import placed_in_pipeline
+from actors.core.pipeline_spec.inserted_code import templates_in_scripts, text_in_code
 from actors.core.pipeline_spec.step_triggers import StepTriggers, foreign_keys
-from actors.core.pipeline_spec.unfilled import shell_lines, unfilled_problems, without_holes
+from actors.core.pipeline_spec.unfilled import unfilled_problems, without_holes
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
 from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import AS_WRITTEN, PROGRAM_KEYS
 from actors.core.spec.hidden_failures import hidden_failures
-from actors.core.spec.ignored_codes import unknown_codes
+from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.job import job_warnings
 from actors.core.spec.json_schema import schema_problems
 from actors.core.spec.kinds import read_fields
@@ -69,7 +69,6 @@ from actors.model.pipeline import InputFrom, MapOver, PipelineSpec, StepSpec, sc
 from actors.model.recurrence import Recurrence
 from actors.model.spec import Trigger
 from actors.model.spec_warning import SpecWarning
-from actors.model.templates import CODE
 from actors.model.trigger import WebhookSource
 
 Values = dict[str, Any]
@@ -200,6 +199,8 @@ class _Reader:
         if problems:
             return None
         self._check_cycle(steps)
+        for path, message in text_in_code(steps, values.get("inputs"), ignored_codes(obj)):
+            problems.add(path, message)
         unsatisfiable = self._unsatisfiable(steps, values.get("inputs") or {})
         self._warn((), chain(unsatisfiable, ignored_defaults(self._obj), unknown_codes(obj)))
         for path, finding in edge_problems(steps, self._where):
@@ -379,24 +380,8 @@ class _Reader:
         self._problems.take(unfilled_problems(known, self._now_ms), path)
         for check in (job_warnings, _relative_volumes, unfilled_in_step, hidden_failures):
             self._warn(path, check(known))
-        for key in CODE & known.keys():
-            if isinstance(known[key], str) and "module" not in known:  # a file knows no pipeline
-                self._check_code(known[key], (*path, key), is_mapped=step.map is not None)
-        for where, line in shell_lines(known):
-            self._check_code(line, (*path, *where), is_mapped=True)  # `item` is filled in here
-
-    def _check_code(self, code: str, path: Path, *, is_mapped: bool) -> None:
-        """Refuse holes in text that something runs: data would become code there.
-
-        Without a map, `item` and `map` are the code's own names: a loop has them.
-        """
-        for name in data_in_code(code):
-            if is_mapped or not name.startswith(("item", "map")):
-                self._problems.add(
-                    path,
-                    f"${{{name}}} would be run as code here; pass it in environment and use the "
-                    "variable instead",
-                )
+        for where, message in templates_in_scripts(step):
+            self._problems.add((*path, *where), message)
 
     # -- names
 

@@ -2,18 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final
 
 from actors.core.dag.template import Ref, refs_in
 from actors.core.spec.job import read_job
 from actors.core.spec.problems import Path, Problems, TooManyProblemsError
-from actors.core.spec.unexpanded_values import command_words
-from actors.core.text.shell_text import is_shell
 
-_LINE_FOLLOWS: Final = re.compile(r"-[a-z]*c")
 _KNOWN: Final = ("type", "input_schema", "output_schema")  # before anything runs
 
 
@@ -58,16 +53,6 @@ def _without_filled(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: _without_filled(item) for key, item in value.items()}
     return None if _is_filled(value) else value
-
-
-def shell_lines(job: dict[str, Any]) -> Iterator[tuple[Path, str]]:
-    """Yield the script that a job's command passes to a shell with `-c`, and its path."""
-    texts = command_words(job)
-    shells = [i for i, (_, word) in enumerate(texts) if is_shell(word)]
-    for i, (_, word) in enumerate(texts[:-1]):
-        if shells and i > shells[0] and _LINE_FOLLOWS.fullmatch(word):
-            yield texts[i + 1]
-            return
 
 
 def without_holes(value: Any) -> Any:

@@ -14,6 +14,7 @@ from typing import Any, Final
 from actors.limits import LIST_ITEMS
 from actors.model.labels import SWEEP, SWEEP_ID, SWEPT
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.specs.swept_code import check_values
 
 Grid = dict[str, list[str]]
 
@@ -65,8 +66,9 @@ def check_placeholders(spec: dict[str, Any], grid: Grid) -> None:
 
 
 def expand(spec: dict[str, Any], grid: Grid, idempotency_key: str) -> list[dict[str, Any]]:
-    """Return the specs, labeled with the sweep and their values."""
+    """Return the specs, labeled with the sweep and their values. Raises Failure."""
     sweep_id = hashlib.sha256(idempotency_key.encode()).hexdigest()[:8]  # the same when repeated
+    check_values(spec, grid, _PLACEHOLDER)
     specs = []
     for combination in product(*grid.values()):
         values = dict(zip(grid, combination, strict=True))
