@@ -33,7 +33,8 @@ def agreed_version("""
     "actors/model/codec.py": {
         f"\nSCHEMA: Final = {SCHEMA}": f"\nSCHEMA: Final = {SCHEMA + 1}",
         "\n_DECODERS: Final": (
-            "\n_NEEDS[Job] = lambda job: SCHEMA if job.labels else NEEDS[Job](job)\n_DECODERS: Final"
+            "\n_NEEDS[Job] = lambda job: SCHEMA if job.labels else NEEDS[Job](job)"
+            "\n_DECODERS: Final"
         ),
     },
 }

@@ -21,6 +21,7 @@ from actors.core.notice_codes import (
 
 SECTIONS: Final = {
     "Specs": specs.CODES,
+    "Refusals that `ignore` lifts": specs.REFUSALS,
     "Sent files and projects": sending.CODES,
     "Deploys": deploys.CODES,
     "Jobs and runs": jobs.CODES | attempts.CODES,

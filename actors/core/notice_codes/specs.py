@@ -84,10 +84,6 @@ CODES: Final[dict[str, str]] = {
     ),
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",
-    "text_as_code": (
-        "A program would run a template's or a sweep's text as code. JobD refuses the spec, unless "
-        "it ignores this code."
-    ),
     "uncollected_artifacts": (
         "A job on Kubernetes starts outside the folders from which JobD collects artifacts."
     ),
@@ -131,4 +127,8 @@ CODES: Final[dict[str, str]] = {
     "unused_default": "A gate or a step that runs a pipeline doesn't get this default.",
     "useless_cache": "Each job of this trigger or hook has another input, so its cache never hits.",
     "useless_grant": "A token's grant names a trigger that isn't a server, so it allows nothing.",
+}
+# JobD refuses a spec with one of these, unless the spec ignores the code.
+REFUSALS: Final[dict[str, str]] = {
+    "text_as_code": "A program would run the text of a template or a sweep as code.",
 }
