@@ -67,6 +67,9 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     node: str = ""  # of the steps that stay together, if an earlier release has begun the run
     warnings: tuple[StoredNotice, ...] = ()  # about its inputs and outputs
     notices: tuple[NoticeGroup, ...] | None = None  # all that it and its work had when it finished
+    # The JSON of `inputs` and `outputs`, if it has a number such as 1.10, whose text they lose.
+    inputs_text: str = ""
+    outputs_text: str = ""
 
     @property
     def repeats(self) -> str:

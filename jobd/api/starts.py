@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
+from msgspec.structs import replace
+
 from actors.core.schedule import fire_now
 from actors.core.schedule.define import entry_of
 from actors.core.spec.problems import shown
@@ -100,8 +102,11 @@ async def _start(
     name = call.path("name")
     cause = None if call.principal.is_narrow else await submitter_of(call)
     request = call.request_key(f"{operation} {name}")
+    changes = call.body
+    if target is not None and target.kind == "pipeline":
+        changes = replace(changes, input=call.as_written("input", None))
     return await call.gateway.starts.start(
-        fire, name, target, call.body, request=request, cause=cause
+        fire, name, target, changes, request=request, cause=cause
     )
 
 

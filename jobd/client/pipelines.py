@@ -131,7 +131,7 @@ class Runs(Section[C]):
     def rerun(
         self,
         run: JobLike | RunBegun,
-        since: str = "failed",
+        since: str | None = None,
         *,
         idempotency_key: str | None = None,
         no_cache: bool = False,
@@ -140,12 +140,14 @@ class Runs(Section[C]):
     ) -> Flow[RunBegun]:
         """Repeat a finished run from `failed`, `start` or a step. Raises NotFound, Conflict.
 
+        The default is `failed`, but you must choose if a `finally` may have undone reused steps.
         With `resume`, steps that did not succeed continue from their checkpoints. With `latest`,
         the run has the pipeline's current definition, and changed steps run again too.
         """
         from jobd.client.rerun_notices import warn_of_rerun
 
-        body = json_of({"from": since, "no_cache": no_cache, "resume": resume, "latest": latest})
+        start = {"from": since} if since else {}
+        body = json_of(start | {"no_cache": no_cache, "resume": resume, "latest": latest})
         again = Ops.rerun(_id(run), body=body).with_key(idempotency_key)
         begun: RunBegun = yield again.into(RunBegun)
         yield from warn_of_rerun(_id(run), begun.run_id, begun.outdated, begun.unused_checkpoints)

@@ -9,14 +9,11 @@ attempt doesn't succeed, the transaction that ends the attempt commits up to tha
 
 from __future__ import annotations
 
-from contextlib import suppress
-from typing import Any
-
-import msgspec
 from msgspec.structs import replace
 
 from actors.core.consumer.consumer import with_spans
 from actors.core.job.finish import Ending, finish
+from actors.core.job.output import marked_offset
 from actors.core.store.txn import Txn, at, merged
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, InvalidInput, NotFound
@@ -25,10 +22,6 @@ from actors.model.codec import encode
 from actors.model.job import Attempt
 from actors.model.keys import Key
 from actors.model.topic import Batch, Cursor, Span
-
-
-class _Mark(msgspec.Struct, forbid_unknown_fields=True):
-    commit: Any
 
 
 def span_of(view: View, job_id: str, batch: Batch) -> tuple[Entry[Cursor], Span]:
@@ -77,12 +70,8 @@ def finish_batch(
     view: View, attempt: Key[Attempt], ending: Ending, output: bytes, *, now_ms: int, rand: float
 ) -> Txn | None:
     """Like `finish`, but also commit up to the mark in the attempt's `output`, if it has one."""
-    marked, offset = None, _marked_offset(output)
-    if offset is not None and ending.outcome == "succeeded":  # earlier marks are no lost output
-        ending = replace(
-            ending, output=ending.output and replace(ending.output, ignores_json=False)
-        )
-    elif offset is not None:
+    marked, offset = None, marked_offset(output)
+    if offset is not None and ending.outcome != "succeeded":
         job_id, _, n = keys.attempt_parts(attempt)
         try:
             marked = commit(view, job_id, n, offset, now_ms)
@@ -91,12 +80,3 @@ def finish_batch(
             ending = replace(ending, detail="; ".join(filter(None, (ending.detail, note))))
     ended = finish(view, attempt, ending, now_ms=now_ms, rand=rand)
     return merged(now_ms, ended, marked) if ended and marked else ended
-
-
-def _marked_offset(output: bytes) -> Any:
-    with suppress(msgspec.DecodeError, RecursionError):
-        found = msgspec.json.decode(output, type=_Mark | str)
-        if isinstance(found, str):  # of `output: text`
-            found = msgspec.json.decode(found.rpartition("\n")[2], type=_Mark)
-        return found.commit
-    return None

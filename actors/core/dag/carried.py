@@ -18,6 +18,7 @@ from actors.core.records import content
 from actors.core.spec.kinds import JSON
 from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.store.view import View
+from actors.core.text.written_numbers import decode_written
 from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.codec import encode
@@ -46,7 +47,7 @@ def keep_inputs(view: View, run_id: str, run: Run) -> tuple[Run, content.Change]
         return run, content.hold_again(view, keys.run(run_id), run.inputs_digest)
     if len(encode(run)) <= _ROOM:
         return run, content.Change()
-    size = len(encode(msgspec.structs.replace(run, inputs={})))
+    size = len(encode(msgspec.structs.replace(run, inputs={}, inputs_text="")))
     if size > _ROOM:
         raise TooLarge(
             f"with its labels it is {size} bytes; the limit is {limits.VALUE_BYTES} (VALUE_BYTES)"
@@ -55,10 +56,10 @@ def keep_inputs(view: View, run_id: str, run: Run) -> tuple[Run, content.Change]
         view,
         keys.run(run_id),
         "the input of the run",
-        msgspec.json.encode(run.inputs),
+        run.inputs_text.encode() or msgspec.json.encode(run.inputs),
         is_under_way=bool(run.of_run),
     )
-    return msgspec.structs.replace(run, inputs={}, inputs_digest=digest), change
+    return msgspec.structs.replace(run, inputs={}, inputs_text="", inputs_digest=digest), change
 
 
 def keep_outputs(view: View, run_id: str, run: Run) -> tuple[Run, content.Change]:
@@ -72,10 +73,12 @@ def keep_outputs(view: View, run_id: str, run: Run) -> tuple[Run, content.Change
         view,
         keys.run(run_id),
         "the output of the run",
-        msgspec.json.encode(run.outputs),
+        run.outputs_text.encode() or msgspec.json.encode(run.outputs),
         is_under_way=True,
     )
-    return msgspec.structs.replace(run, outputs=None, outputs_digest=digest), change
+    return msgspec.structs.replace(
+        run, outputs=None, outputs_text="", outputs_digest=digest
+    ), change
 
 
 def whole(view: View, run: Run) -> Run:
@@ -87,6 +90,22 @@ def whole(view: View, run: Run) -> Run:
         outputs = content.value_of(view, run.outputs_digest)
         run = msgspec.structs.replace(run, outputs=outputs, outputs_digest="")
     return run
+
+
+def written_inputs(view: View, run: Run) -> Any:
+    """Return a run's inputs, whose numbers remember how they were written."""
+    return _written(view, run.inputs, run.inputs_text, run.inputs_digest)
+
+
+def written_outputs(view: View, run: Run) -> Any:
+    """Return a run's outputs, whose numbers remember how they were written."""
+    return _written(view, run.outputs, run.outputs_text, run.outputs_digest)
+
+
+def _written(view: View, value: Any, text: str, digest: str) -> Any:
+    if digest:
+        return content.value_of(view, digest, decode_written)
+    return decode_written(text) if text else value
 
 
 def let_go(view: View, run_id: str, run: Run, going: Container[str]) -> content.Change:

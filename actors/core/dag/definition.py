@@ -96,6 +96,12 @@ def _encoded(spec: PipelineSpec) -> bytes:
     return _ENCODER.encode(next(fields[:count] for count in counts if not any(fields[count:])))
 
 
+def is_outdated(view: View, run: Run) -> bool:
+    """Return whether a run's pipeline has another definition by now."""
+    current = view.get(keys.pipeline(run.pipeline))
+    return current is not None and current.record.definition != run.definition
+
+
 def refer(view: View, digest: str) -> tuple[Check, Op] | None:
     """Return the check and op for a new reference to a definition, or None if it is missing."""
     return content.refer(view, keys.definition(digest))

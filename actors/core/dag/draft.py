@@ -20,6 +20,7 @@ from actors.core.store.view import View
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.event import EventDraft
+from actors.model.pipeline import StepSpec
 from actors.model.run import STEP_TERMINAL, Run, Step
 
 _NO_BOUND: Final = 2**62
@@ -93,9 +94,9 @@ class Draft:
             self._members[name] = known.copy() if known is not None else Census()
         return self._members[name]
 
-    def values(self, state: str = "") -> Values:
+    def values(self, state: str = "", user: StepSpec | None = None) -> Values:
         """Return the current values of the run's names. `state` is the run's outcome so far."""
-        return Values(self.view, self.run_id, self.run, self.plan, self.steps, state)
+        return Values(self.view, self.run_id, self.run, self.plan, self.steps, state, user)
 
     def has_ended(self, name: str) -> bool:
         """Return whether a step has ended."""

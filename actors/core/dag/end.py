@@ -8,7 +8,7 @@ import msgspec
 
 from actors.core.dag.carried import keep_outputs, not_carried
 from actors.core.dag.draft import Draft
-from actors.core.dag.missing_values import gaps_in_text, with_warnings
+from actors.core.dag.missing_values import filled, gaps_in_text, with_warnings, without_left_out
 from actors.core.dag.notices import with_notices
 from actors.core.dag.states import move_run
 from actors.core.dag.template import TemplateError
@@ -17,6 +17,7 @@ from actors.core.dag.verdict import verdict
 from actors.core.job.work import brief
 from actors.core.records.content import Change
 from actors.core.store.txn import Txn
+from actors.core.text.written_numbers import plain, written_text
 from actors.errors import Busy, TooLarge
 from actors.model.run import RunState
 
@@ -37,9 +38,10 @@ def end_run(draft: Draft) -> None:
         try:
             outputs = _outputs(draft, values)
             run = with_warnings(run, gaps_in_text(values))
-            run, held = keep_outputs(
-                draft.view, draft.run_id, msgspec.structs.replace(run, outputs=outputs)
+            done = msgspec.structs.replace(
+                run, outputs=plain(outputs), outputs_text=written_text(outputs)
             )
+            run, held = keep_outputs(draft.view, draft.run_id, done)
         except TemplateError as error:
             state, reason, detail = "failed", "outputs", str(error)
         except (Busy, TooLarge) as error:
@@ -53,7 +55,7 @@ def end_run(draft: Draft) -> None:
 
 def _outputs(draft: Draft, values: Values) -> dict[str, Any]:
     """Fill the pipeline's outputs in. Raises TemplateError."""
-    outputs: dict[str, Any] = values.fill(draft.plan.spec.outputs)
-    if wrong := not_carried(outputs):
+    outputs: dict[str, Any] = filled(without_left_out(draft.plan.spec.outputs, values), values)
+    if wrong := not_carried(plain(outputs)):
         raise TemplateError(wrong)
     return outputs

@@ -73,6 +73,14 @@ class Graph(NamedTuple):
     main: tuple[str, ...]
     final: tuple[str, ...]
 
+    def before(self, name: str) -> set[str]:
+        """Return the steps that finish before a step starts."""
+        found = {name, *self.main} if name in self.final else {name}
+        for each in reversed((*self.main, *self.final)):
+            if each in found:
+                found |= self.nodes[each].waits_for
+        return found - {name}
+
 
 def graph_of(spec: PipelineSpec) -> Graph:
     """Return the graph of a checked definition."""
@@ -218,11 +226,15 @@ def cycle(waits_for: dict[str, Any]) -> list[str]:
     return []
 
 
+def filled_parts(step: StepSpec) -> dict[str, Any]:
+    """Return the keys of a step whose templates are filled in when it starts."""
+    parts = {key: item for key, item in step.job.items() if key not in CODE}
+    return parts | ({"map": {"over": step.map.over}} if step.map is not None else {})
+
+
 def refs_of(step: StepSpec) -> Iterator[tuple[Path, Ref | str]]:
     """Yield a step's references. The pipeline's reader reports those that are malformed."""
-    yield from refs_in({key: item for key, item in step.job.items() if key not in CODE})
-    if step.map is not None:
-        yield from refs_in(step.map.over, ("map", "over"))
+    yield from refs_in(filled_parts(step))
     with suppress(ExpressionError, TemplateError):
         for name in names_in(parse_expression(step.condition)) if step.condition else ():
             yield ("if",), read_ref(name) or name

@@ -10,16 +10,20 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.dag.carried import whole
+from actors.core.dag.carried import written_inputs
 from actors.core.dag.definition import PipelinePlan, current_plan, plan_of
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.states import first_run
 from actors.core.dag.step_files import sets_of
 from actors.core.dag.trigger import NotBegun, begin, inputs_of, is_closed, runs_to_reuse
+from actors.core.dag.undone_steps import keeping_start
 from actors.core.files.references import is_sent
 from actors.core.job.origin.commits import commits_of_run
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
+from actors.core.text.rerun_choices import MAY_BE_UNDONE, rerun_choices
+from actors.core.text.written_numbers import plain, written_text
+from actors.errors import Conflict
 from actors.model import keys
 from actors.model.cause import Cause, retried
 from actors.model.run import RUN_TERMINAL, Run
@@ -30,7 +34,7 @@ def rerun(
     old_id: str,
     *,
     run_id: str,
-    since: str,
+    since: str | None,
     now_ms: int,
     cause: Cause | None = None,
     principal: str = "",
@@ -41,14 +45,27 @@ def rerun(
     latest: bool = False,
     commits: dict[str, str] | None = None,
 ) -> Txn | NotBegun:
-    """Return the rerun of an ended run; `since`: failed, start or a step; `cause`: who asks."""
-    run = repeat_of(view, old_id, since=since, latest=latest, commits=commits, now_ms=now_ms)
+    """Return the rerun of a finished run. `cause` says who asks for it.
+
+    `since` is `failed`, `start` or a step. None means `failed`, but raises Conflict if that would
+    reuse steps that a `finally` may have undone.
+    """
+    run = repeat_of(
+        view, old_id, since=since or "failed", latest=latest, commits=commits, now_ms=now_ms
+    )
     if isinstance(run, NotBegun):
         return run
     if resume and since == "start":
         return NotBegun("rerun", "a rerun from the start reuses nothing, so it can't resume")
     if resume and not steps_with_checkpoints(view, old_id):
         return NotBegun("rerun", f"no step of run {old_id} has a checkpoint to resume")
+    if since is None and (start := keeping_start(view, run)):
+        asked = {"--latest": latest, "--resume": resume, "--no-cache": no_cache}
+        choices = rerun_choices(old_id, start, [flag for flag in asked if asked[flag]])
+        raise Conflict(
+            f"say where the rerun starts, because {MAY_BE_UNDONE}",
+            remedy="\n".join(f"{purpose}, use `{command}`." for purpose, command in choices),
+        )
     run = replace(
         run,
         cause=cause or run.cause,
@@ -103,6 +120,7 @@ def repeat_of(
         pipeline_revision=old.pipeline_revision,
         created_ms=now_ms,
         inputs=old.inputs,
+        inputs_text=old.inputs_text,
         inputs_digest=old.inputs_digest,
         parent_run=old_id,
         rerun_from=since,
@@ -115,6 +133,12 @@ def repeat_of(
     )
 
 
+def start_to_confirm(view: View, old_id: str) -> str:
+    """Return the `since` that keeps a run's steps, if a rerun is refused without it, or ""."""
+    run = repeat_of(view, old_id, since="failed", latest=False, commits=None, now_ms=0)
+    return "" if isinstance(run, NotBegun) else keeping_start(view, run)
+
+
 def _has_lost_files(view: View, definition: str, plan: PipelinePlan) -> bool:
     owner = keys.definition(definition)
     for digest in sets_of(plan.spec):
@@ -124,19 +148,13 @@ def _has_lost_files(view: View, definition: str, plan: PipelinePlan) -> bool:
     return False
 
 
-def is_outdated(view: View, run: Run) -> bool:
-    """Return whether a run's pipeline has another definition by now."""
-    current = view.get(keys.pipeline(run.pipeline))
-    return current is not None and current.record.definition != run.definition
-
-
 def _updated(view: View, old: Run) -> Run | NotBegun:
     """Return a run with its pipeline's current definition, and the inputs that this takes."""
     current, plan = view.get(keys.pipeline(old.pipeline)), current_plan(view, old.pipeline)
     if current is None or plan is None:
         why = f"the pipeline {old.pipeline} has been deleted, so it has no latest definition"
         return NotBegun("rerun", why)
-    given, schema = whole(view, old).inputs, plan.spec.inputs or {}
+    given, schema = written_inputs(view, old), plan.spec.inputs or {}
     if is_closed(schema):
         given = {name: given[name] for name in given if name in schema.get("properties", {})}
     inputs = inputs_of(plan.spec, given)
@@ -147,7 +165,8 @@ def _updated(view: View, old: Run) -> Run | NotBegun:
         old,
         definition=current.record.definition,
         pipeline_revision=current.revision,
-        inputs=inputs,
+        inputs=plain(inputs),
+        inputs_text=written_text(inputs),
         inputs_digest="",
         labels=plan.spec.labels,
     )

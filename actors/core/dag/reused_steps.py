@@ -113,11 +113,7 @@ def repeated_for_artifacts(view: View, run_id: str) -> list[str]:
 
 def _leading_to(graph: Graph, name: str) -> set[str]:
     """Return a step with all steps that finish before it starts, or nothing if it is no step."""
-    found = {name, *graph.main} if name in graph.final else {name} & graph.nodes.keys()
-    for each in reversed(graph.main):
-        if each in found:
-            found |= graph.nodes[each].waits_for
-    return found
+    return {name, *graph.before(name)} if name in graph.nodes else set()
 
 
 def _are_excused(changes: list[str], name: str, before: set[str]) -> bool:

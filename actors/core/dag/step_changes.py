@@ -9,10 +9,9 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.core.dag.carried import whole
-from actors.core.dag.definition import current_plan, plan_of
+from actors.core.dag.definition import current_plan, is_outdated, plan_of
 from actors.core.dag.expression import Expression, names_in
 from actors.core.dag.graph import Node
-from actors.core.dag.rerun import is_outdated
 from actors.core.dag.step_files import entries_of
 from actors.core.dag.template import Ref, read_ref, refs_in
 from actors.core.job.origin.commits import commits_of_run, ref_name

@@ -14,7 +14,8 @@ Rules of this file:
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import msgspec
@@ -25,7 +26,14 @@ from actors.core.dag.draft import Draft
 from actors.core.dag.expression import Expression, judge
 from actors.core.dag.graph import STATUSES, Node, split_status
 from actors.core.dag.lineage import is_within
-from actors.core.dag.missing_values import bounded, gaps_in_text, unwritten_outputs
+from actors.core.dag.missing_values import (
+    bounded,
+    filled,
+    gaps_in_text,
+    left_out_source,
+    tolerated,
+    unwritten_outputs,
+)
 from actors.core.dag.resumed_steps import job_to_resume, run_to_resume
 from actors.core.dag.reused_steps import earlier_item, earlier_sub_run, place_of_items
 from actors.core.dag.run_datasets import with_datasets
@@ -43,6 +51,7 @@ from actors.core.dag.wait import begin_wait
 from actors.core.job.accept import accept
 from actors.core.job.caching.cache import refreshing
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
+from actors.core.job.origin.input import date_errors
 from actors.core.job.resume import with_updates
 from actors.core.job.spans import run_span
 from actors.core.job.work import brief
@@ -51,6 +60,7 @@ from actors.core.records.content import value_of
 from actors.core.spec.job import job_from_mapping
 from actors.core.spec.problems import shown
 from actors.core.store.level import too_new
+from actors.core.text.written_numbers import decode_written, encode_written, plain
 from actors.core.upgrade.earlier import place_stored
 from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
@@ -72,27 +82,50 @@ class _Unstartable(Exception):
 
 def start_step(draft: Draft, node: Node) -> None:
     """Start a step whose dependencies have finished, or decide that it doesn't run."""
-    name, now_ms = node.spec.name, draft.now_ms
-    unmet = _unmet(draft, node)
-    if unmet:
-        state = first_step("omit", "omitted")
-        draft.put_step(name, Step(state=state, since_ms=now_ms, reason="depends", detail=unmet))
+    name = node.spec.name
+    if unmet := _unmet(draft, node):
+        draft.put_step(name, _omitted(draft, unmet))
         return
-    values = draft.values(so_far(draft))
-    holds, seen, warnings = (
-        judge_condition(node.condition, values) if node.condition else Judged(True)
-    )
-    if holds:
-        warnings += tuple(unwritten_outputs(node.spec, values))
-        try:
-            step = _begin(draft, node.spec, values)
-        except _Unstartable as error:
-            step = _failed(draft, error)
-    else:
-        state = first_step("skip", "skipped")
-        why = brief(f"if: {node.spec.condition}" + (f" ({seen})" if seen else ""))
-        step = Step(state=state, since_ms=now_ms, reason="if", detail=why)
+    values, warnings = draft.values(so_far(draft), node.spec), list[Notice]()
+    try:
+        with _using_values():
+            step = _decide(draft, node, values, warnings)
+    except _Unstartable as error:
+        step = _failed(draft, error)
     _put(draft, name, _warned(step, (*warnings, *gaps_in_text(values))))
+
+
+def _decide(draft: Draft, node: Node, values: Values, warnings: list[Notice]) -> Step:
+    """Return a step's first record, and add to `warnings`. Raises TemplateError, _Unstartable."""
+    spec = node.spec
+    judged = judge_condition(node.condition, values) if node.condition else Judged(True)
+    warnings += judged.warnings
+    if not judged.holds:
+        state = first_step("skip", "skipped")
+        why = brief(f"if: {spec.condition}" + (f" ({judged.seen})" if judged.seen else ""))
+        return Step(state=state, since_ms=draft.now_ms, reason="if", detail=why)
+    if spec.is_final and (source := left_out_source(spec, values)):
+        return _omitted(draft, _lacking(draft, source))
+    warnings += tolerated(unwritten_outputs(spec, values), values)
+    return _begin(draft, spec, values)
+
+
+@contextmanager
+def _using_values(reason: str = "template") -> Iterator[None]:
+    """Fail the step if a value is missing or wrong."""
+    try:
+        yield
+    except TemplateError as error:
+        raise _Unstartable(reason, str(error)) from None
+
+
+def _omitted(draft: Draft, why: str) -> Step:
+    state = first_step("omit", "omitted")
+    return Step(state=state, since_ms=draft.now_ms, reason="depends", detail=why)
+
+
+def _lacking(draft: Draft, name: str) -> str:
+    return f"it needs {name}, which is {draft.steps[name].state}"
 
 
 def _warned(step: Step, warnings: Iterable[Notice]) -> Step:
@@ -102,7 +135,7 @@ def _warned(step: Step, warnings: Iterable[Notice]) -> Step:
 def continue_step(draft: Draft, spec: StepSpec, waiting: Step) -> None:
     """Start the work of a step whose trigger has fired, or finish a step that has no work."""
     step = Step(state="succeeded", since_ms=0, started_ms=waiting.started_ms, reason="trigger")
-    values = draft.values(so_far(draft))
+    values = draft.values(so_far(draft), spec)
     if spec.has_work:
         try:
             step = _begin_work(draft, spec, values)
@@ -137,7 +170,7 @@ def _unmet(draft: Draft, node: Node) -> str:
     """Return the reason why a step can't run, or "" if it can."""
     for name in node.requires:
         if not is_satisfied(draft, name):
-            return f"it needs {name}, which is {draft.steps[name].state}"
+            return _lacking(draft, name)
     if node.depends is not None and not _holds(draft, node.depends):
         return brief(f"depends: {node.spec.depends}")
     return ""
@@ -154,13 +187,11 @@ def _holds(draft: Draft, depends: Expression) -> bool:
 
 
 def _begin(draft: Draft, spec: StepSpec, values: Values) -> Step:
-    """Return the first record of a step. Raises _Unstartable."""
+    """Return the first record of a step. Raises TemplateError and _Unstartable."""
     if spec.gate is None and not spec.trigger:
         return _begin_work(draft, spec, values)
     try:
         return begin_wait(draft, spec, values)
-    except TemplateError as error:
-        raise _Unstartable("template", str(error)) from None
     except InvalidSpec as error:
         raise _Unstartable("spec", _first_problems(error)) from None
     except InvalidInput as error:
@@ -184,10 +215,8 @@ def _begin_work(draft: Draft, spec: StepSpec, values: Values) -> Step:
 
 def _items(spec: StepSpec, values: Values) -> list[Any]:
     assert spec.map is not None, "only a mapped step has items"
-    try:
-        items = values.fill(spec.map.over)
-    except TemplateError as error:
-        raise _Unstartable("map", str(error)) from None
+    with _using_values("map"):
+        items = filled(spec.map.over, values)
     if items is None:
         return []
     if not isinstance(items, list):
@@ -217,7 +246,7 @@ def grow(draft: Draft, name: str) -> None:
     if step.state != "running" or census.made >= step.members or draft.is_full:
         return
     assert spec.map is not None, "only a mapped step has members"
-    values = draft.values(so_far(draft))
+    values = draft.values(so_far(draft), spec)
     try:
         items = _items(spec, values)
     except _Unstartable as error:  # only where an output was deleted by hand in the meantime
@@ -265,7 +294,7 @@ def retried(
         return failed
     if step.due_ms > now_ms and not stopped:
         return None
-    values = draft.values(so_far(draft))
+    values = draft.values(so_far(draft), spec)
     try:
         if index is not None:
             values.select_item(_items(spec, values), index)
@@ -302,10 +331,8 @@ def _filled(spec: StepSpec, values: Values) -> tuple[tuple[Any] | None, dict[str
     """Return a step's input, and its other keys but for its code. Raises _Unstartable."""
     left_out = ("input", "trigger", *CODE) if spec.trigger else ("input", *CODE)
     written = {key: item for key, item in spec.job.items() if key not in left_out}
-    try:
-        return _input(spec, values), values.fill(written)
-    except TemplateError as error:
-        raise _Unstartable("template", str(error)) from None
+    with _using_values():
+        return _input(spec, values), filled(written, values)
 
 
 def _work(draft: Draft, spec: StepSpec, values: Values, after: str = "") -> Step:
@@ -340,7 +367,7 @@ def _with_payload(draft: Draft, spec: StepSpec, given: tuple[Any] | None) -> tup
         return given
     if spec.pipeline and not takes_input(draft.view, spec.pipeline, wait.payload_name):
         return given
-    return (own | {wait.payload_name: value_of(draft.view, wait.payload)},)
+    return (own | {wait.payload_name: value_of(draft.view, wait.payload, decode_written)},)
 
 
 def _to_resume(draft: Draft, spec: StepSpec, index: int) -> str:
@@ -370,7 +397,7 @@ def _input(spec: StepSpec, values: Values) -> tuple[Any] | None:
         parts = {each.name: values.part_of(each.job, each.path) for each in spec.input_from}
         return (parts,)
     if "input" in spec.job:
-        return (values.fill(spec.job["input"]),)
+        return (filled(spec.job["input"], values),)
     if values.index >= 0:
         return (values.item,)
     return None
@@ -378,7 +405,7 @@ def _input(spec: StepSpec, values: Values) -> tuple[Any] | None:
 
 def _read(mapping: dict[str, Any], now_ms: int) -> JobSpec:
     try:
-        return job_from_mapping(mapping, now_ms=now_ms, is_stored=True)
+        return job_from_mapping(plain(mapping), now_ms=now_ms, is_stored=True)
     except InvalidSpec as error:
         raise _Unstartable("spec", _first_problems(error)) from None
     except TooLarge as error:
@@ -394,6 +421,8 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
         added = tuple(code for code in draft.plan.spec.added if code not in spec.ignore)
         ignored = tuple(dict.fromkeys((*spec.ignore, *ignored)))
         spec = msgspec.structs.replace(spec, ignore=ignored, added=added)
+    if errors := date_errors(spec, spec.input):
+        raise _Unstartable("input", errors[0])
     if run.no_cache or _is_repeated(run, name):
         spec = refreshing(spec)
     if resumes:
@@ -478,7 +507,7 @@ def _as_text(mapping: dict[str, Any], written: dict[str, Any]) -> None:
 def _text(value: Any) -> str:
     if value is None:
         return ""
-    return value if isinstance(value, str) else msgspec.json.encode(value).decode()
+    return value if isinstance(value, str) else encode_written(value).decode()
 
 
 def _sub_run(

@@ -4,7 +4,8 @@ Rules of this file:
 1. A placeholder ("hole" in the code) only names data: a root and a path of names and indexes. There
    is one pass, so inserted text is never expanded again.
 2. A string that consists of a single placeholder becomes the value itself, with its type. Within
-   other text, a string is inserted as it is, null as nothing, and any other value as JSON.
+   other text, a string or a number is inserted as it was written, and any other value as JSON.
+   Null leaves a gap there, which `missing_values.py` judges.
 3. `$${` is a literal `${`. A placeholder that is neither `${item}` nor a name followed by a dot or
    a bracket, such as `${HOME}`, is left for the shell.
 4. Text that runs as a program (a shell line, a script) takes no placeholders, because data would
@@ -23,11 +24,15 @@ from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
+import msgspec
+
 from actors import limits
 from actors.core.dag.path import Path, read_path, text_of_path
 from actors.core.spec.effort import take
 from actors.core.spec.problems import shown
 from actors.core.text.spelling import did_you_mean
+from actors.core.text.written_numbers import written_text
+from actors.model.json_path import follow
 from actors.model.templates import HOLE
 
 ROOTS: Final = ("steps", "inputs", "run", "item", "map")
@@ -199,7 +204,11 @@ def as_text(value: Any) -> str:
     if value is None:
         return ""
     try:
-        return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+        if isinstance(value, str):
+            return value
+        if written := written_text(value):
+            return msgspec.json.format(written, indent=0)
+        return json.dumps(value, ensure_ascii=False)
     except RecursionError:
         raise TemplateError("a value is nested too deeply to convert to text") from None
 
@@ -245,3 +254,10 @@ def refs_in(value: Any, path: Path = ()) -> Iterator[tuple[Path, Ref | str]]:
     elif isinstance(value, dict):
         for key, item in value.items():
             yield from refs_in(item, (*path, str(key)))
+
+
+def refs_in_text(value: Any) -> Iterator[tuple[Path, Ref]]:
+    """Yield the holes of a valid JSON value that are only a part of their text, with places."""
+    for path, ref in refs_in(value):
+        if isinstance(ref, Ref) and len(parse(follow(value, path))) > 1:
+            yield path, ref

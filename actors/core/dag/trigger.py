@@ -16,6 +16,7 @@ Rules of this file:
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -31,12 +32,13 @@ from actors.core.dag.states import first_run
 from actors.core.job.origin.run_date import date_of, inherited_date
 from actors.core.python.own_keys import hidden_from_schema
 from actors.core.records import buckets
-from actors.core.spec.date_formats import date_warnings
+from actors.core.spec.date_formats import MALFORMED_DATE, date_problems, date_warnings
 from actors.core.spec.json_schema import value_problems
 from actors.core.spec.problems import format_path, shown
 from actors.core.store.txn import Txn, absent, at, with_checks
 from actors.core.store.view import View
 from actors.core.text.spelling import did_you_mean
+from actors.core.text.written_numbers import plain, written_text
 from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
@@ -93,7 +95,8 @@ def trigger(
         definition=entry.record.definition,
         pipeline_revision=entry.revision,
         created_ms=now_ms,
-        inputs=given,
+        inputs=plain(given),
+        inputs_text=written_text(given),
         of_run=of[0],
         of_step=of[1],
         cause=cause,
@@ -181,16 +184,19 @@ def inputs_of(spec: PipelineSpec, given: Any) -> dict[str, Any] | NotBegun:
             for name in unknown[:_PROBLEMS]
         ]
         return NotBegun("inputs", "; ".join(names))
+    written, given = defaults_of(spec) | given, plain(given)
     values = defaults_of(spec) | given
     if wrong := not_carried(values):
         return NotBegun("inputs", wrong)
     if schema and (hidden := hidden_from_schema(given, defaults_of(spec))):
         return NotBegun("inputs", hidden)
     found = value_problems(schema, values, _PROBLEMS)
+    if not found and MALFORMED_DATE not in spec.ignore:
+        found = list(islice(date_problems(schema, values), 1))
     if found:
         said = "; ".join([f"{format_path(path)}: {message}" for path, message in found])
         return NotBegun("inputs", said)
-    return values
+    return written
 
 
 def defaults_of(spec: PipelineSpec) -> dict[str, Any]:

@@ -6,26 +6,31 @@ Rules of this file:
 - The output of a step that did not succeed is null, so conditions and `finally` can refer to it.
 - A path that is missing from an existing output is an error in a template, and null in `if`.
 - Lists and text have a `length`.
+- Numbers remember how they were written, so a value must be made `plain` before it is stored.
 """
 
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import cached_property
 from typing import Any, Final
 
 import msgspec
 
-from actors.core.dag.carried import whole
+from actors.core.dag.carried import written_inputs, written_outputs
 from actors.core.dag.definition import PipelinePlan, plan_of
 from actors.core.dag.path import Path, text_of_path
 from actors.core.dag.template import Ref, TemplateError, fill
 from actors.core.job.origin.run_date import date_of
 from actors.core.job.output import output_of, value_of_output
 from actors.core.records.content import value_of
+from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.store.view import View
+from actors.core.text.written_numbers import decode_written
 from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.json_path import MISSING, follow
+from actors.model.pipeline import StepSpec
 from actors.model.run import Run, Step, Wait
 
 _NO_ITEM: Final[Any] = object()
@@ -54,8 +59,13 @@ class Values:
         plan: PipelinePlan,
         steps: dict[str, Step],
         state: str = "",
+        user: StepSpec | None = None,
     ) -> None:
-        """`steps` may include uncommitted decisions. `state` is the run's outcome so far."""
+        """`steps` may include uncommitted decisions. `state` is the run's outcome so far.
+
+        `user` is the step that gets the values, if there is one.
+        """
+        self.ignored = {*plan.spec.ignore, *ignored_codes(user and user.job)}
         self._view = view
         self._run_id = run_id
         self._run = run
@@ -66,6 +76,10 @@ class Values:
         self.item: Any = _NO_ITEM
         self.index = -1
         self.gaps: dict[Ref, str] = {}  # the names that were null within longer text, and that text
+
+    @cached_property
+    def _inputs(self) -> Any:
+        return written_inputs(self._view, self._run)
 
     def fill(self, value: Any) -> Any:
         """Fill in the templates of a JSON value, and record their gaps. Raises TemplateError."""
@@ -78,7 +92,7 @@ class Values:
     def why_missing(self, ref: Ref) -> str:
         """Return why a name has no value, or "" if it has a value, which may be null."""
         if ref.root == "inputs":
-            found = _at(whole(self._view, self._run).inputs, ref.path)
+            found = _at(self._inputs, ref.path)
             return "it wasn't given and has no default" if found is MISSING else ""
         if ref.part != "output":
             return ""
@@ -100,11 +114,17 @@ class Values:
             return False
         return any(each.state == "failed" for each in self._steps.values())
 
+    def was_left_out(self, name: str) -> bool:
+        """Return whether a step was skipped, or omitted although no step has failed."""
+        state = self._steps[name].state if name in self._steps else ""
+        is_lost = self.is_lost_to_failure(Ref("steps", name, "output"))
+        return state in ("skipped", "omitted") and not is_lost
+
     def resolve(self, ref: Ref) -> Any:
         """Return the value of a reference in a template. Raises TemplateError."""
         match ref.root:
             case "inputs":
-                found = _at(whole(self._view, self._run).inputs, ref.path)
+                found = _at(self._inputs, ref.path)
                 return None if found is MISSING else found
             case "run":
                 return self._of_run(ref.part)
@@ -158,7 +178,7 @@ class Values:
             return [self._of_member(name, step, index) for index in range(step.members)]
         if step.run:
             child = self._view.get(keys.run(step.run))
-            return whole(self._view, child.record).outputs if child is not None else None
+            return written_outputs(self._view, child.record) if child is not None else None
         if step.wait and step.reason == "trigger":
             return self._payload(step.wait)
         if not step.job:  # a gate; null is nobody: its time was over
@@ -166,7 +186,9 @@ class Values:
         return self._of_job(name, step.job)
 
     def _payload(self, wait: Wait) -> Any:
-        return value_of(self._view, wait.payload) if wait.payload else {"time": iso(wait.until_ms)}
+        if wait.payload:
+            return value_of(self._view, wait.payload, decode_written)
+        return {"time": iso(wait.until_ms)}
 
     def _of_member(self, name: str, step: Step, index: int) -> Any:
         """Return the output of one item, or null if the item didn't succeed.
@@ -181,7 +203,9 @@ class Values:
         entry = self._view.get(keys.job(job_id))
         tasks = entry.record.tasks if entry is not None else 1
         try:
-            outputs = [value_of_output(self._view, job_id, task) for task in range(tasks)]
+            outputs = [
+                value_of_output(self._view, job_id, task, decode_written) for task in range(tasks)
+            ]
         except TooLarge as error:
             raise TemplateError(f"the output of {name} {error.message}") from None
         except (msgspec.DecodeError, RecursionError) as error:  # JSON has no bounds, values have

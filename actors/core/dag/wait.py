@@ -26,7 +26,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.draft import Draft, run_event
-from actors.core.dag.missing_values import bounded
+from actors.core.dag.missing_values import bounded, filled
 from actors.core.dag.reused_steps import earlier_wait
 from actors.core.dag.states import first_step
 from actors.core.dag.values import Values, iso
@@ -36,6 +36,7 @@ from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.spec.trigger import TRIGGER
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import Entry, View
+from actors.core.text.written_numbers import encode_written, plain
 from actors.errors import Busy, InvalidInput, TooLarge
 from actors.model import keys
 from actors.model.codec import encode
@@ -63,7 +64,7 @@ def begin_wait(draft: Draft, spec: StepSpec, values: Values) -> Step:
     """
     now_ms = draft.now_ms
     timeout_ms = now_ms + spec.gate.timeout_ms if spec.gate and spec.gate.timeout_ms else 0
-    wait = _wait(draft, spec, _read(values.fill(spec.trigger))) if spec.trigger else None
+    wait = _wait(draft, spec, _read(plain(filled(spec.trigger, values)))) if spec.trigger else None
     return Step(
         state=first_step("gate", "waiting"),
         since_ms=now_ms,
@@ -154,7 +155,7 @@ def end_search(view: View, key: str, searched: Place, now_ms: int) -> Txn | None
 def with_payload(view: View, key: str, step: Step, name: str, value: Any) -> tuple[Step, Txn]:
     """Return a step with its payload, and what stores that. Raises TooLarge and Busy."""
     assert step.wait is not None, "the step has a trigger"
-    data = msgspec.json.encode(value)
+    data = encode_written(value)
     digest, held = content.hold(view, key, f"the {name}", data, is_under_way=True)
     wait = replace(step.wait, payload=digest, payload_name=name)
     return replace(step, wait=wait), Txn(held.checks, held.ops)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from actors.core.dag.definition import plan_of
+from actors.core.dag.description import description_of
 from actors.core.health.subjects import notifies
 from actors.core.job.origin.starter import runs_around
 from actors.core.store.view import View
@@ -34,6 +35,6 @@ def assess_gate(view: View, key: str) -> HealthRecord | None:
     inherited = any(notifies(view, each) for each in runs_around(view, run.record))
     if not spec.job.get("notify", inherited):
         return None
-    detail = (spec.gate and spec.gate.description) or spec.job.get("description", "")
+    detail = description_of(view, run_id, run.record, name, shows_outputs=True)
     waiting = HealthFinding("waiting", step.record.since_ms, detail, keys.run(run_id))
     return HealthRecord(last=shortened(waiting))

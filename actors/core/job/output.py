@@ -6,19 +6,26 @@ task's record names the file of a rejected output, for inspection only: it is ne
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Callable, Container
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 
 from actors import limits
 from actors.core.records import content
+from actors.core.spec.ignored_codes import refusal_text
 from actors.core.store.view import View
 from actors.errors import Busy, TooLarge
 from actors.model import keys
 from actors.model.job import Job, Output
 from actors.model.notice import Notice
+
+TRUNCATED_OUTPUT: Final = "truncated_output"
+_ONE_LIST: Final = "to keep them all, write one list, for example with `jq -s`"
+SEVERAL_DOCUMENTS: Final = refusal_text(
+    TRUNCATED_OUTPUT, "$JOBD_OUTPUT has several JSON documents, but a job has one output", _ONE_LIST
+)
 
 
 def keep_output(view: View, key: str, data: bytes) -> content.Change:
@@ -48,10 +55,24 @@ def truncation_notice(view: View, job_id: str, task: int) -> Notice | None:
     if entry is None or not entry.record.ignores_json:
         return None
     return Notice(
-        "truncated_output",
+        TRUNCATED_OUTPUT,
         "the output is only the last line of $JOBD_OUTPUT, although earlier lines are JSON too",
-        "to keep them all, write one list, for example with `jq -s`",
+        _ONE_LIST,
     )
+
+
+class _Mark(msgspec.Struct, forbid_unknown_fields=True):
+    commit: Any
+
+
+def marked_offset(output: bytes) -> Any:
+    """Return the offset up to which the output of a stream job commits, or None."""
+    with suppress(msgspec.DecodeError, RecursionError):
+        found = msgspec.json.decode(output, type=_Mark | str)
+        if isinstance(found, str):  # of `output: text`
+            found = msgspec.json.decode(found.rpartition("\n")[2], type=_Mark)
+        return found.commit
+    return None
 
 
 def let_output_go(view: View, key: str, output: Output, going: Container[str]) -> content.Change:
@@ -86,7 +107,9 @@ def is_only_a_file(view: View, job_id: str, task: int) -> bool:
     return not _is_content(view, key, entry.record)
 
 
-def value_of_output(view: View, job_id: str, task: int) -> Any:
+def value_of_output(
+    view: View, job_id: str, task: int, decode: Callable[[bytes], Any] = msgspec.json.decode
+) -> Any:
     """Return the value of an output, None where a job or task gave none.
 
     Raises TooLarge for one that is a file only, and what `value_of` of content raises.
@@ -95,7 +118,7 @@ def value_of_output(view: View, job_id: str, task: int) -> Any:
     if output is None:
         return None
     if output.json is not None:
-        return msgspec.json.decode(output.json)
+        return decode(output.json)
     if not _is_content(view, keys.output(job_id, task), output):
         why = (
             f"an output that other steps use can be at most {limits.CONTENT_BYTES} bytes "
@@ -104,7 +127,7 @@ def value_of_output(view: View, job_id: str, task: int) -> Any:
         if output.size_bytes <= limits.CONTENT_BYTES:
             why = "the store was too full to hold it (CONTENTS_BYTES)"
         raise TooLarge(f"is {output.size_bytes} bytes and was stored as a file; {why}")
-    return content.value_of(view, output.digest or "")
+    return content.value_of(view, output.digest or "", decode)
 
 
 def _is_content(view: View, key: str, output: Output) -> bool:

@@ -9,19 +9,25 @@ CODES: Final[dict[str, str]] = {
         "A durable function returned while some of its children were unfinished, so they were "
         "cancelled."
     ),
-    "empty_output": "A step or a pipeline's `outputs` use the output of a step that wrote none.",
+    "empty_output": (
+        "A step or a run uses an output that nobody wrote. It fails, unless it ignores this code."
+    ),
     "failed_download": "A job didn't succeed, and the files of `--get` couldn't be downloaded.",
     "fresh_start": (
         "An attempt started without the job's latest checkpoint, so it repeats some work."
     ),
-    "malformed_date": "An input isn't a date of the `format` that its schema names.",
+    "malformed_date": (
+        "An input isn't a date of its schema's `format`. It is refused, unless this is ignored."
+    ),
     "mismatched_types": (
-        "A step's `if` compared values of different types, which always gives the same result."
+        "A step's `if` compares two types. The step fails, unless it ignores this or one is null."
     ),
     "missed_event": (
         "A step that waits for an event has passed events that it couldn't take or examine."
     ),
-    "missing_value": "A template or a condition used a value that was missing or null.",
+    "missing_value": (
+        "An `if` or a longer text uses null. The text fails its step, unless this is ignored."
+    ),
     "mixed_datasets": (
         "A dataset changed while a durable function ran, so its children got different contents."
     ),
@@ -45,8 +51,7 @@ CODES: Final[dict[str, str]] = {
         "An attempt that failed or was lost wrote artifacts that the job's artifacts lack."
     ),
     "truncated_output": (
-        "The job wrote several lines of JSON to `$JOBD_OUTPUT`, and only the last line is its "
-        "output."
+        "The job wrote several JSON documents to `$JOBD_OUTPUT`. It fails, unless it ignores this."
     ),
     "uncopied_checkpoint": (
         "The job has `checkpoint.copy_every`, but its latest saves have no copy on another node."

@@ -40,6 +40,8 @@ from actors.core.pipeline_spec.inserted_code import templates_in_scripts, text_i
 from actors.core.pipeline_spec.step_triggers import StepTriggers, foreign_keys
 from actors.core.pipeline_spec.unfilled import unfilled_problems, without_holes
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
+from actors.core.pipeline_spec.wrong_values import wrong_values
+from actors.core.spec.date_formats import MALFORMED_DATE
 from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS, PROGRAM_HINTS
@@ -211,7 +213,16 @@ class _Reader:
         for path, message in shared.problems(steps, self._where):
             problems.add(path, message)
         values.pop("files", None)  # an empty list
-        return None if problems else PipelineSpec(steps=tuple(steps), **values)
+        spec = PipelineSpec(steps=tuple(steps), **values)
+        for path, message in wrong_values(spec, self._own_inputs()):
+            problems.add(path, message)
+        return None if problems else spec
+
+    def _own_inputs(self) -> Values | None:
+        """Return the inputs of the runs that the pipeline starts by itself, if it starts any."""
+        if self.source is not None:
+            return {"event" if self.source.events else "webhook": {}}
+        return scheduled_inputs(self._obj.get("schedule")) if self.recurrence else None
 
     def _warn(self, path: Path, found: Iterable[tuple[Path, Notice]]) -> None:
         """Add the warnings of the part at a path."""
@@ -377,7 +388,10 @@ class _Reader:
             )
         if step.trigger or any(foreign_keys(step)):
             known.pop("trigger")
-        self._problems.take(unfilled_problems(known, self._now_ms), path)
+        with_codes = known
+        if MALFORMED_DATE in ignored_codes(self._obj) and type(known.get("ignore", [])) is list:
+            with_codes = known | {"ignore": [*known.get("ignore", ()), MALFORMED_DATE]}
+        self._problems.take(unfilled_problems(with_codes, self._now_ms), path)
         for check in (job_warnings, _relative_volumes, unfilled_in_step, hidden_failures):
             self._warn(path, check(known))
         for where, message in templates_in_scripts(step):
@@ -393,7 +407,8 @@ class _Reader:
                 problem = mention.problem or self._wrong_step(step, mention, final)
                 if problem:
                     self._problems.add((*where, *mention.path), problem)
-            for path, message in _unknown_inputs(refs_of(step), values.get("inputs")):
+            asked = refs_in(step.gate.description if step.gate else "", ("gate", "description"))
+            for path, message in _unknown_inputs(chain(refs_of(step), asked), values.get("inputs")):
                 self._problems.add((*where, *path), message)
             for path, message in misnamed({k: v for k, v in step.job.items() if k not in _OWN}):
                 self._problems.add((*where, *path), message)
@@ -458,7 +473,8 @@ class _Reader:
             if "${" in str(value):
                 self.warnings.append((("schedule", "inputs", name), _SCHEDULED_TEMPLATE))
         declared = {"properties": {name: {"default": item} for name, item in given.items()}}
-        spec = PipelineSpec(name="", steps=(), inputs=values.setdefault("inputs", declared))
+        inputs, ignore = values.setdefault("inputs", declared), tuple(ignored_codes(self._obj))
+        spec = PipelineSpec(name="", steps=(), inputs=inputs, ignore=ignore)
         if isinstance(found := inputs_of(spec, given), NotBegun):
             self._problems.add(("schedule", "inputs"), found.detail)
 

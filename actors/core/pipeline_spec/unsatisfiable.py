@@ -13,12 +13,6 @@ from actors.model.notice import Notice
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL
 
 _STATES: Final = {"run": RUN_TERMINAL, "steps": STEP_TERMINAL}
-_TYPES: Final[dict[str, tuple[type, ...]]] = {
-    "boolean": (bool,),
-    "integer": (int, float),
-    "number": (int, float),
-    "string": (str,),
-}
 
 
 def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Iterator[Notice]:
@@ -27,12 +21,8 @@ def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Itera
     is_comparison = condition.op not in ("and", "or") and "name" in operands
     if is_comparison and (value := operands.get("literal")) is not None:
         name = operands["name"]
-        schema = _schema_of(name, inputs)
-        type_, choices = str(schema.get("type")), schema.get("enum")
-        if type_ in _TYPES and type(value) not in _TYPES[type_]:
-            text = f"{name} has the type {type_}, so it can't be compared with {shown(value)}"
-            yield Notice("constant_condition", text, "compare it with a value of that type")
-        elif choices and condition.op in ("==", "!=") and value not in choices:
+        choices = _schema_of(name, inputs).get("enum")
+        if choices and condition.op in ("==", "!=") and value not in choices:
             remedy = alternatives(str(value), list(map(str, choices)))
             yield Notice("constant_condition", f"{name} is never {shown(value)}", remedy)
     for part in condition.parts:

@@ -14,7 +14,7 @@ from __future__ import annotations
 import hashlib
 import zlib
 from collections import OrderedDict
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterator
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
@@ -35,7 +35,7 @@ _CACHED: Final = 8
 _BYTES_PER_STEP: Final = 1024  # of the effort that a decision may take
 
 # A digest says what is under it, so that this is a cache and no state.
-_values: OrderedDict[str, Any] = OrderedDict()
+_values: OrderedDict[tuple[str, object], Any] = OrderedDict()
 
 
 class Change(NamedTuple):
@@ -127,17 +127,18 @@ def text_of(view: View, digest: str) -> bytes:
     return zlib.decompress(joined(view, keys.content(digest)))
 
 
-def value_of(view: View, digest: str) -> Any:
+def value_of(view: View, digest: str, decode: Callable[[bytes], Any] = msgspec.json.decode) -> Any:
     """Return the value of JSON text that something refers to. It must not be changed.
 
     Raises msgspec.DecodeError and RecursionError for text that is not a value here.
     """
-    if digest not in _values:
-        _values[digest] = msgspec.json.decode(text_of(view, digest))
+    key = digest, decode
+    if key not in _values:
+        _values[key] = decode(text_of(view, digest))
         if len(_values) > _CACHED:
             _values.popitem(last=False)
-    _values.move_to_end(digest)
-    return _values[digest]
+    _values.move_to_end(key)
+    return _values[key]
 
 
 def _reference(digest: str, owner: str) -> Op:

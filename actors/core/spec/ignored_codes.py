@@ -16,6 +16,11 @@ def ignored_codes(written: Any) -> list[str]:
     return [str(code) for code in codes] if isinstance(codes, list | tuple) else []
 
 
+def refusal_text(code: str, cause: str, remedy: str) -> str:
+    """Return the message of a refusal or a failure that `ignore` can lift."""
+    return f"{cause}; {remedy}; to allow this, add `ignore: [{code}]`"
+
+
 def unknown_codes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each code that silences nothing. A later release may know that code."""
     if not (codes := ignored_codes(written)):

@@ -25,7 +25,7 @@ import msgspec
 from actors.core.python.own_keys import NO_GROUP, has_map_label, is_group_input
 from actors.core.spec.cache import cache_warnings, check_cache
 from actors.core.spec.concurrency import check_rates
-from actors.core.spec.date_formats import date_warnings
+from actors.core.spec.date_formats import MALFORMED_DATE, date_problems, date_warnings
 from actors.core.spec.docker_commands import docker_warnings
 from actors.core.spec.document import read_document
 from actors.core.spec.entry_parameters import parameter_warnings
@@ -35,7 +35,7 @@ from actors.core.spec.foreign_keys import JOB_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
 from actors.core.spec.hidden_failures import hidden_failures
-from actors.core.spec.ignored_codes import unknown_codes
+from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
@@ -174,6 +174,8 @@ def with_other_input(spec: JobSpec, text: bytes) -> JobSpec | None:
     except (InvalidSpec, TooLarge, TooManyProblemsError):
         return None
     if problems or (spec.input_schema is not None and value_problems(spec.input_schema, value)):
+        return None
+    if any(date_problems(spec.input_schema, value)):
         return None
     if is_group_input(spec.type, spec.backend, value) and not has_map_label(spec.labels):
         return None
@@ -327,6 +329,9 @@ def _read_values(
     if not awaits_input:  # or else each input is checked when it comes
         _check_input(obj, values, problems)
         _check_group(obj, values, problems)
+    if not is_stored and MALFORMED_DATE not in ignored_codes(obj):
+        dates = date_problems(obj.get("input_schema"), obj.get("input"), may_have_templates=True)
+        _add_found(list(dates), "input", problems)
     check_rates(values, problems)
     if problems.clean("input"):
         _leave_keys(values) if awaits_input else _take_keys(values, problems)

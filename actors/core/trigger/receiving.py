@@ -62,6 +62,8 @@ def receive(
     if record.target is None:
         made = _emitted(record, path, payload, cause, trace)
         return made if isinstance(made, Refused) else Txn((check,), (), (made,), now_ms=now_ms)
+    if record.target.kind == "pipeline" and payload.written_body is not None:
+        told["body"] = payload.written_body
     started = start(
         view,
         record.target,

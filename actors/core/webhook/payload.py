@@ -17,6 +17,7 @@ import msgspec
 
 from actors import limits
 from actors.core.text.decoding import decoded
+from actors.core.text.written_numbers import decode_written, plain
 from actors.core.webhook.sender import FORM
 from actors.errors import InvalidInput, TooLarge
 
@@ -51,6 +52,7 @@ class Payload(NamedTuple):
     headers: dict[str, str]
     body: Any
     query: Given = {}
+    written_body: Any = None  # if it has numbers such as 1.10, whose texts `body` has lost
 
     def as_data(self) -> dict[str, Any]:
         """Return it as one value, for filters and inputs."""
@@ -68,8 +70,11 @@ def payload_of(
     asked = _grouped((name, value) for name, value in query if not _PROVES.search(name.lower()))
     boundary = _BOUNDARY.search(whole_type) if type_ == "multipart/form-data" else None
     if boundary is not None:
-        return Payload(_given(named), _form(_parts(body, boundary[1])), asked)
-    return Payload(_given(named), _read(type_, _text_of(body, whole_type)), asked)
+        written = _form(_parts(body, boundary[1]))
+    else:
+        written = _read(type_, _text_of(body, whole_type))
+    value = plain(written)
+    return Payload(_given(named), value, asked, None if value is written else written)
 
 
 def is_quick(headers: Mapping[str, str], body: bytes) -> bool:
@@ -156,7 +161,7 @@ def _read_json(text: str) -> Any:
         value = msgspec.json.decode(text)
         msgspec.msgpack.encode(value)  # as it will be stored
         if not is_too_deep(value):
-            return value
+            return decode_written(text)
     except (msgspec.DecodeError, OverflowError):
         return _NONE
     except RecursionError:

@@ -112,7 +112,7 @@ class Pipelines:
     async def rerun(
         self,
         run_id: str,
-        since: str,
+        since: str | None,
         *,
         principal: str,
         request: RequestKey,

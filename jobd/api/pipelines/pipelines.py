@@ -233,7 +233,7 @@ async def trigger_pipeline(call: Call[ChangeQuery, TriggerBody]) -> Reply:
         date = date_of(call.gateway.view, old)
     written, run_id = await call.gateway.pipelines.trigger(
         name,
-        call.body.inputs,
+        call.as_written("inputs", {}),
         principal=call.principal.token_id,
         request=call.request_key(f"trigger {name}"),
         cause=cause,

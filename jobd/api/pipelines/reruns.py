@@ -9,7 +9,8 @@ import msgspec
 
 from actors.core import dag
 from actors.core.dag.carried import whole
-from actors.core.dag.rerun import is_outdated, repeat_of
+from actors.core.dag.definition import is_outdated
+from actors.core.dag.rerun import repeat_of
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.reused_steps import Reuse, repeated_for_artifacts
 from actors.core.dag.run_datasets import keep_datasets
@@ -37,13 +38,14 @@ ROUTES: Final = Routes()
 class RerunBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename={"since": "from"}):
     """Where the new run starts. `from` is `failed`, `start` or the name of a step.
 
-    `failed` repeats the steps that did not succeed and every step after them.
+    `failed` repeats the steps that did not succeed and every step after them. It is the default,
+    unless the rerun would reuse steps after a step of `finally` has run. Then you must give `from`.
     With `no_cache`, steps run even if their results are cached, and replace those results.
     With `resume`, steps that did not succeed continue from their checkpoints.
     With `latest`, the run has the pipeline's current definition, and changed steps run again too.
     """
 
-    since: str = "failed"
+    since: str | None = None
     no_cache: bool = False
     resume: bool = False
     latest: bool = False

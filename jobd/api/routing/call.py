@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+from codecs import BOM_UTF8
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import AbstractAsyncContextManager
 from functools import partial
@@ -14,6 +15,7 @@ import msgspec
 
 from actors.core.security.succession import key_owner
 from actors.core.store.txn import EXISTS
+from actors.core.text.written_numbers import decode_written
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.idempotency import hash_key
@@ -78,6 +80,10 @@ class Call(msgspec.Struct, Generic[Q, B], frozen=True):
             raise InvalidInput("Idempotency-Key must be 1 to 255 visible ASCII characters")
         is_apart = self.principal.is_isolated and text and not is_id(text)  # from its submitter's
         return f"isolated/{text}" if is_apart else text
+
+    def as_written(self, name: str, otherwise: Any) -> Any:
+        """Return a field of a JSON body, whose numbers remember how they were written."""
+        return decode_written(self.raw.removeprefix(BOM_UTF8) or b"{}").get(name, otherwise)
 
     def request_key(self, operation: str) -> RequestKey:
         """Return the values by which a repeat of this write is recognized."""

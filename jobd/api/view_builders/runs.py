@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import partial
 from itertools import islice
 from typing import Any, Final
 
 import msgspec
 
 from actors.core import dag
+from actors.core.dag.definition import is_outdated
+from actors.core.dag.description import description_of
 from actors.core.dag.notices import run_notices
-from actors.core.dag.rerun import is_outdated
+from actors.core.dag.rerun import start_to_confirm
 from actors.core.dag.resumed_steps import steps_with_checkpoints
 from actors.core.dag.wait import awaited
 from actors.core.job.display.sentence import sentence_of
@@ -86,7 +89,9 @@ def _is_paused(view: View, pipeline: str) -> bool:
 def run_view(view: View, run_id: str, entry: Entry[Run]) -> RunView:
     """Return a run as it is listed."""
     steps = _states(view, run_id, entry.record)
-    gates = _waiting_gates(view, run_id, entry.record) if "waiting" in steps else []
+    gates = (
+        _waiting_gates(view, run_id, entry.record, is_narrow=False) if "waiting" in steps else []
+    )
     return RunView(**_run(view, run_id, entry.record, entry.revision, steps), gates=gates)
 
 
@@ -99,7 +104,9 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
     """Return a run with its steps. A narrow token doesn't learn what their jobs wait for."""
     run = summary.run
     graph = [
-        _with_texts(view, run, _with_wait(view, run, told, is_narrow=is_narrow))
+        _with_texts(
+            view, summary, _with_wait(view, run, told, is_narrow=is_narrow), is_narrow=is_narrow
+        )
         for told in summary.steps
     ]
     steps = {told.name: told.step for told in summary.steps if told.step}
@@ -107,7 +114,7 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
     has_failures = run.state in RUN_TERMINAL and run.state != "succeeded"
     return RunDetail(
         **_run(view, summary.id, run, summary.revision, _count(graph)),
-        gates=_waiting_gates(view, summary.id, run),
+        gates=_waiting_gates(view, summary.id, run, is_narrow=is_narrow),
         inputs=run.inputs,
         outputs=run.outputs,
         definition=run.definition,
@@ -116,26 +123,20 @@ def run_detail(view: View, summary: RunSummary, *, is_narrow: bool) -> RunDetail
         commits=run.commits,
         checkpoints=steps_with_checkpoints(view, summary.id) if has_failures else [],
         outdated=is_outdated(view, run),
+        keeping_start=start_to_confirm(view, summary.id) if has_failures else "",
         warnings=messages_of(each for each in notices if not each.where),
         notices=notices,
     )
 
 
-def _waiting_gates(view: View, run_id: str, run: Run) -> list[WaitingGate]:
+def _waiting_gates(view: View, run_id: str, run: Run, *, is_narrow: bool) -> list[WaitingGate]:
     steps = view.scan(keys.steps_of(run_id))
     names = (keys.step_parts(key)[1] for key, entry in steps if entry.record.needs_approval)
+    describe = partial(description_of, view, run_id, run, shows_outputs=not is_narrow)
     return [
-        WaitingGate(name, _shortened(_description(view, run, name), _TEXT_CHARS))
+        WaitingGate(name, _shortened(describe(name), _TEXT_CHARS))
         for name in islice(names, _LISTED_GATES)
     ]
-
-
-def _description(view: View, run: Run, step: str) -> str:
-    plan = dag.plan_of(view, run.definition)
-    if plan is None:
-        return ""
-    spec = plan.graph.nodes[step].spec
-    return (spec.gate.description if spec.gate else "") or str(spec.job.get("description", ""))
 
 
 def _inputs_summary(view: View, run: Run) -> str:
@@ -165,11 +166,13 @@ def _shortened(text: str, most: int) -> str:
     return " ".join(text.split())
 
 
-def _with_texts(view: View, run: Run, step: StepView) -> StepView:
+def _with_texts(view: View, summary: RunSummary, step: StepView, *, is_narrow: bool) -> StepView:
     token = view.get(keys.token(step.answered_by)) if step.answered_by else None
     return msgspec.structs.replace(
         step,
-        description=_description(view, run, step.name),
+        description=description_of(
+            view, summary.id, summary.run, step.name, shows_outputs=not is_narrow
+        ),
         answered_by_name=token.record.name if token is not None else "",
     )
 

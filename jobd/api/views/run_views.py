@@ -133,6 +133,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     the pipeline has a newer definition than the run. `commits` has the commit of each Git URL#REF.
     `notices` are the warnings of the run, of its steps, and of their jobs and sub-runs.
     `warnings` has only those about its inputs and outputs, as text.
+    If a rerun needs a `from` because of `finally`, `keeping_start` is the one that reuses steps.
     """
 
     inputs: dict[str, Any]
@@ -143,6 +144,7 @@ class RunDetail(RunView, frozen=True, kw_only=True):
     checkpoints: list[str] = []
     outdated: bool = False
     commits: dict[str, str] = {}
+    keeping_start: str = ""
     warnings: list[str] = []
     notices: list[NoticeView] = []
 

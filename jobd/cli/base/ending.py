@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, Final, NamedTuple
 
+from actors.core.text.rerun_choices import rerun_choices
 from actors.model.notice import Notice
 from jobd.cli.base.drawing.words import as_sentence, joined, mark, short
 from jobd.cli.base.output import note, warn
@@ -44,6 +45,7 @@ class Ending(NamedTuple):
     step: Advice | None = None
     warnings: Sequence[Notice] = ()
     excerpt: Sequence[str] = ()  # lines from a log that the reader hasn't seen
+    other_steps: Sequence[Advice] = ()  # the alternatives to `step`
 
 
 @contextmanager
@@ -68,7 +70,11 @@ def write_ending(ending: Ending) -> None:
         outcome = [
             f"jobctl: {text}" for text in (ending.log_line, *ending.facts, step.text) if text
         ]
-    if lines := [*ending.excerpt, *outcome, *step.command_lines]:
+    prefix = "" if is_watched() else "jobctl: "
+    others = (
+        line for each in ending.other_steps for line in (prefix + each.text, *each.command_lines)
+    )
+    if lines := [*ending.excerpt, *outcome, *step.command_lines, *others]:
         note(*lines)
 
 
@@ -97,6 +103,13 @@ def would_fail_again(work: Mapping[str, Any]) -> bool:
 def retry_line(work: Mapping[str, Any], shown: str) -> str:
     """Return the command that repeats a job or a run, with its definition as that is now."""
     return jobctl_line("retry", shown, *(["--latest"] if work.get("outdated") else []))
+
+
+def retry_choices(run: Mapping[str, Any], shown: str, purpose: str) -> list[tuple[str, str]]:
+    """Return the purposes and commands that continue a failed run. After a `finally`, two do."""
+    if start := run.get("keeping_start"):
+        return rerun_choices(shown, start, ["--latest"] if run.get("outdated") else [])
+    return [(purpose, retry_line(run, shown))]
 
 
 def jobctl_line(*words: str) -> str:

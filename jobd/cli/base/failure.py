@@ -114,8 +114,9 @@ def remedy_lines(error: JobdError) -> list[str]:
     """Return an error's remedy for the screen. A question has a line for each answer."""
     from jobd.files.answers import Unanswered
 
-    lines = error.lines if isinstance(error, Unanswered | NodeNeeded) else [remedy_of(error)]
-    return [f"  {line}" for line in lines if line]
+    if isinstance(error, Unanswered | NodeNeeded):
+        return [f"  {line}" for line in error.lines if line]
+    return [f"  {line}" for line in remedy_of(error).split("\n") if line]
 
 
 def remedy_of(error: JobdError) -> str:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
 
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 
+_Number = Callable[[str], float]
 _TYPES: Final = {
     bool: {"boolean"},
     int: {"integer", "number"},
@@ -32,13 +33,16 @@ def read_argument(text: str) -> bytes:
         raise Failure(f"{text[1:]}: {e.strerror}", exit_code=USAGE) from None
 
 
-def read_input(texts: Sequence[str], before: Any = None, schema: Any = None) -> Any:
+def read_input(
+    texts: Sequence[str], before: Any = None, schema: Any = None, number: _Number = float
+) -> Any:
     """Return an input: the last JSON or file, or else `before`, with each K=V set in it.
 
-    The JSON Schema of the input decides whether a V is text. Raises Failure.
+    The JSON Schema of the input decides whether a V is text. `number` reads the numbers that
+    aren't integers. Raises Failure.
     """
     wholes = [text for text in texts if not _is_pair(text)]
-    value = _whole(wholes[-1]) if wholes else before
+    value = _whole(wholes[-1], number) if wholes else before
     if not (pairs := [text.partition("=") for text in texts if _is_pair(text)]):
         return value
     if not isinstance(value, dict | None):
@@ -48,7 +52,7 @@ def read_input(texts: Sequence[str], before: Any = None, schema: Any = None) -> 
             exit_code=USAGE,
         )
     schemas = (schema.get("properties") if isinstance(schema, dict) else None) or {}
-    return (value or {}) | {key: _value(text, schemas.get(key)) for key, _, text in pairs}
+    return (value or {}) | {key: _value(text, schemas.get(key), number) for key, _, text in pairs}
 
 
 def input_key(texts: Sequence[str], spec: Any = None) -> dict[str, Any]:
@@ -66,9 +70,9 @@ def _is_pair(text: str) -> bool:
     return "=" in text and not text.lstrip().startswith(("{", "[", '"', "@", "="))
 
 
-def _whole(text: str) -> Any:
+def _whole(text: str, number: _Number) -> Any:
     try:
-        return json.loads(read_argument(text))
+        return json.loads(read_argument(text), parse_float=number)
     except (ValueError, RecursionError) as e:
         raise Failure(
             f"--input is not JSON or K=V: {e}",
@@ -80,7 +84,7 @@ def _whole(text: str) -> Any:
         ) from None
 
 
-def _value(text: str, schema: Any) -> Any:
+def _value(text: str, schema: Any, number: _Number) -> Any:
     """Return an input's value: the text for a string input, and otherwise its JSON, if valid.
 
     Where it may be either, a number that JSON writes in another way is text: the version 1.10.
@@ -97,4 +101,6 @@ def _value(text: str, schema: Any) -> Any:
     if text in known.get("enum", ()) or (types & {"string"} and not types & _TYPES[type(value)]):
         return text
     is_other = isinstance(value, float) and json.dumps(value) != text
-    return text if is_other and (not types or "string" in types) else value
+    if is_other and (not types or "string" in types):
+        return text
+    return json.loads(text, parse_float=number)

@@ -8,6 +8,7 @@ from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 from typing import Any, Final
 
+from actors.core.dag.template import refs_in_text
 from actors.core.spec.shebang import AS_TYPED
 from actors.core.supervisor.volume import volume_of
 from jobd.cli.importers.github_checkout import Repository, repository_of
@@ -298,6 +299,10 @@ class _Pipeline:
         except NoEquivalentError as e:
             self._made.leave_out(about, str(e))
             return {}
+        in_text = refs_in_text(step.get("environment"))
+        if step.get("depends") and any(ref.root == "steps" for _, ref in in_text):
+            # On GitHub, the output of a job that didn't succeed is empty text.
+            step["ignore"] = [*step.get("ignore", ()), "missing_value"]
         may_fail, limit = job.get("continue-on-error"), self._limit(job.get("concurrency"), about)
         if isinstance(may_fail, str):
             self._made.note(

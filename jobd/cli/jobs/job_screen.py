@@ -32,7 +32,7 @@ from jobd.cli.base.drawing.words import (
     when,
     words,
 )
-from jobd.cli.base.ending import retry_line, would_fail_again
+from jobd.cli.base.ending import retry_choices, retry_line, would_fail_again
 from jobd.cli.base.failed_records import how_to_repeat_records
 from jobd.cli.base.job_text import (
     cause_text,
@@ -224,7 +224,8 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if successor := job.get("retried_by") or job.get("resumed_by"):
         return next_step("To see its successor", f"jobctl get {id_of(successor)}")
     if run.get("state") == "failed" and not run["of_run"] and not would_fail_again(run):
-        return next_step("To continue the run from this step", retry_line(run, id_of(run["id"])))
+        choices = retry_choices(run, id_of(run["id"]), "To continue the run from this step")
+        return [line for choice in choices for line in next_step(*choice)]
     if job["run"]:
         return next_step("To see its run", f"jobctl get {id_of(job['run'])}")
     if job.get("batch"):  # only its consumer group can run it again

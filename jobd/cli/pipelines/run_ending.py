@@ -11,7 +11,7 @@ from jobd.cli.base.drawing.words import dim, joined, short, words
 from jobd.cli.base.ending import (
     Advice,
     Ending,
-    retry_line,
+    retry_choices,
     shown_id,
     would_fail_again,
     write_ending,
@@ -39,8 +39,9 @@ def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
     )
     if state == "failed" and _failed_step(ended):
         if not would_fail_again(ended):
-            retry = retry_line(ended, hinted_id(client, id_))
-            ending = ending._replace(step=Advice("To run the failed steps again:", retry))
+            choices = retry_choices(ended, hinted_id(client, id_), "To run the failed steps again")
+            first, *others = (Advice(f"{purpose}:", command) for purpose, command in choices)
+            ending = ending._replace(step=first, other_steps=others)
         with suppress(JobdError), without_waiting():  # the exit code matters more
             ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))
     write_ending(ending)

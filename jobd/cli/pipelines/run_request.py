@@ -18,10 +18,27 @@ from jobd.client.endpoints import Ops
 def run_inputs(client: Client, name: str, texts: Sequence[str], before: Any = None) -> Any:
     """Return the inputs for a pipeline, read by their types if the token may see those."""
     schema = _visible_spec(client, name).get("inputs") if texts else None
-    values = read_input(texts, before or {}, schema)
+    values = read_input(texts, before or {}, schema, _number)
     if not isinstance(values, dict):
         raise Failure("the inputs of a pipeline must be a JSON object", exit_code=USAGE)
     return values
+
+
+def _number(text: str) -> float:
+    from actors.core.text.written_numbers import read_number  # it loads msgspec
+
+    return read_number(text)
+
+
+def with_numbers_as_typed(body: dict[str, Any]) -> dict[str, Any] | bytes:
+    """Return the body of a request with inputs, in which 1.10 doesn't turn into 1.1."""
+    numbers: list[str] = []
+    json.loads(json.dumps(body), parse_float=numbers.append)
+    if not numbers:
+        return body
+    from actors.core.text.written_numbers import written_text  # it loads msgspec
+
+    return written_text(body).encode() or body
 
 
 def check_scheduled_inputs(

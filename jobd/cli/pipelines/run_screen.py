@@ -30,7 +30,7 @@ from jobd.cli.base.drawing.words import (
     when,
     words,
 )
-from jobd.cli.base.ending import retry_line, would_fail_again
+from jobd.cli.base.ending import retry_choices, would_fail_again
 from jobd.cli.base.job_text import other_date, starter_text
 from jobd.cli.base.output import age
 from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
@@ -179,5 +179,6 @@ def _next_step(client: Client, run: _Item) -> list[str]:
     if _run_state(run) == "needs_approval":
         return next_step("To approve", f"jobctl runs approve {run_id}/{run['gates'][0]['step']}")
     if run["state"] == "failed" and not run["of_run"] and not would_fail_again(run):
-        return next_step("To rerun the failed steps", retry_line(run, run_id))
+        choices = retry_choices(run, run_id, "To rerun the failed steps")
+        return [line for choice in choices for line in next_step(*choice)]
     return []

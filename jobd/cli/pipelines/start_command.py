@@ -23,7 +23,7 @@ from jobd.cli.base.options import (
 from jobd.cli.base.output import output_option
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.pipelines.run_request import check_scheduled_inputs, run_inputs
+from jobd.cli.pipelines.run_request import check_scheduled_inputs, run_inputs, with_numbers_as_typed
 from jobd.cli.pipelines.starting import after_start
 from jobd.cli.specs.job_spec import pairs
 from jobd.cli.specs.working_directory import with_sent_files
@@ -147,11 +147,12 @@ class _Start(NamedTuple):
             raise Failure(f"{self.name} is a pipeline, so it takes only --input", exit_code=USAGE)
         inputs = run_inputs(client, pipeline, self.inputs)
         if noun != "pipeline":
-            return self._call(_FIRE[noun](self.name, body={"input": inputs} if self.inputs else {}))
+            given = with_numbers_as_typed({"input": inputs} if self.inputs else {})
+            return self._call(_FIRE[noun](self.name, body=given))
         if self.group:  # `start` itself prefers the schedule
             check_scheduled_inputs(client, pipeline, inputs, no_cache=self.no_cache)
         body = {"inputs": inputs} | ({"no_cache": True} if self.no_cache else {})
-        return self._call(Ops.trigger_pipeline(pipeline, body=body))
+        return self._call(Ops.trigger_pipeline(pipeline, body=with_numbers_as_typed(body)))
 
     def _start_job(self, noun: str, spec: dict[str, Any]) -> ApiReply:
         """`spec` is empty if the token may not read it."""

@@ -148,7 +148,6 @@ _OPTIONS: Final[dict[str, Sequence[tuple[Sequence[str], Callable[[click.Command]
             click.option(
                 "--from",
                 "since",
-                default="failed",
                 metavar="failed|start|STEP",
                 help="Repeat a run from its failed steps, from the start, or from this step.",
             ),

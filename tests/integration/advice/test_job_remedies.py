@@ -139,11 +139,11 @@ def test_credentials_in_env_file(reader, follow):
     follow(f"jobctl run --env-file e -- {check}", store, use)
 
 
-def test_truncated_output(reader, follow):
+def test_truncated_output(reader):
     if not shutil.which("jq"):
         pytest.skip("jq isn't installed")
     line = "jobctl run --name listing -- sh -c 'seq 2 {}>$JOBD_OUTPUT'"
-    follow(line.format(""), typing("`jq -s`", line.format("| jq -s . ")))
+    reader.follow(line.format(""), typing("`jq -s`", line.format("| jq -s . ")))
     assert re.sub(r"\s", "", done(reader, "jobctl job output listing 2>/dev/null")) == "[1,2]"
 
 
@@ -249,10 +249,10 @@ def test_cluster_unavailable(reader, caplog):
 PIPELINE = "jobctl apply --adopt -f job.yaml && jobctl start flow --wait"
 
 
-def test_empty_output(reader, follow):
+def test_empty_output(reader):
     steps = "a: {shell: 'true'}, b: {cmd: test, args: ['n${steps.a.output}', '=', n1]}"
     reader.write({"job.yaml": f"name: flow\njobs: {{{steps}}}"})
-    follow(PIPELINE, editing("$JOBD_OUTPUT", "true", "echo 1 >$JOBD_OUTPUT"))
+    reader.follow(PIPELINE, editing("$JOBD_OUTPUT", "true", "echo 1 >$JOBD_OUTPUT"))
 
 
 def test_missing_value(reader, follow):
@@ -262,11 +262,11 @@ def test_missing_value(reader, follow):
     follow(PIPELINE, editing("compare it with `null`", "if:", "if: inputs.n != null &&"))
 
 
-def test_malformed_date(reader, follow):
+def test_malformed_date(reader):
     day = "{format: date, default: '1.2.'}"
     inputs = f"inputs: {{properties: {{day: {day}}}}}"
     reader.write({"job.yaml": f"name: flow\n{inputs}\njobs: {{a: {{cmd: 'true'}}}}"})
-    follow(PIPELINE, editing("remove its schema's `format`", "format: date, ", " "))
+    reader.follow(PIPELINE, editing("remove its schema's `format`", "format: date, ", " "))
 
 
 # Workspaces

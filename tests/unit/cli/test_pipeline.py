@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 
+from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
@@ -13,6 +15,7 @@ from actors.model.level import Level
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import YAML, advance
+from tests.unit.rules.work import on_terminal, open_tasks
 
 SPEC = b"""
 name: p
@@ -116,3 +119,41 @@ def test_a_run_names_its_successful_rerun(served, jobctl):
         last = served.api("POST", f"/runs/{last}/rerun", {}).json["run_id"]
     served.do(advance, served, last)
     assert f"{last} (succeeded)" in jobctl("runs", "get", first, code=0).text
+
+
+@pytest.mark.parametrize("given", ["number=1.10", '{"number": 1.10}'])
+def test_a_number_reaches_a_step_as_it_was_typed(served, jobctl, given):
+    served.api("PUT", "/pipelines/p", SPEC.replace(b"'true'", b"'v${inputs.number}'"), headers=YAML)
+    run = jobctl("start", "p", "--input", given, code=0).text.strip()
+    served.do(advance, served, run)
+    job = served.api("GET", f"/runs/{run}").json["graph"][0]["job"]
+    assert served.api("GET", f"/jobs/{job}").json["spec"]["argv"] == ["v1.10"]
+
+
+def test_a_rerun_after_a_finally_is_a_question(served, jobctl, monkeypatch):
+    def finished(run, *outcomes):
+        for outcome in outcomes:
+            served.do(advance, served, run)
+            served.do(end_open_job, outcome)
+        served.do(advance, served, run)
+        return run
+
+    def end_open_job(outcome):
+        (task,) = open_tasks(served.node)
+        served.node.end(served.node.start(*task), Ending(outcome, "exit"))
+
+    step = {"type": "command", "cmd": "true"}
+    jobs = {"stop": step, "copy": step | {"needs": "stop"}}
+    served.api("PUT", "/pipelines/p", {"name": "p", "jobs": jobs, "finally": {"start": step}})
+    run = finished(jobctl("start", "p").text.strip(), "succeeded", "failed", "succeeded")
+    assert served.api("POST", f"/runs/{run}/rerun", {}).status == 409
+    for said in (
+        jobctl("retry", run).err,
+        jobctl("wait", run).err,
+        on_terminal(jobctl, "get", run),
+    ):
+        assert re.findall(r"jobctl retry \w+ --from (\w+)", said) == ["start", "copy"]
+    monkeypatch.setattr("jobd.cli.pipelines.rerun.is_attended", lambda: True)
+    monkeypatch.setattr("click.termui.visible_prompt_func", lambda _: "copy")
+    again = jobctl("retry", run, code=0).text.strip()
+    assert served.api("GET", f"/runs/{again}").json["rerun_from"] == "copy"

@@ -61,7 +61,6 @@ def warnings_of(spec: str, capfd: pytest.CaptureFixture[str]) -> list[str]:
         (final("run.state == 'failure'"), "did you mean failed?"),
         (final("true && !('success' != steps.s.state)"), "did you mean succeeded?"),
         (final("inputs.env == 'prd'"), "did you mean prod?"),
-        (final("inputs.dry == 'true'"), "has the type boolean"),
         (f"{NEEDS_DAY}schedule: '@daily'", 'the input "day"'),
         (f"{NEEDS_DAY}trigger: {{event: a}}", 'the input "day"'),
         (JOB + "environment: {DEST: '${HOME}/backup'}", "${HOME} is not expanded"),

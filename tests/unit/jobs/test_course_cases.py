@@ -12,12 +12,13 @@ from actors.errors import Conflict
 from actors.model import keys
 from actors.model.call import CallRecord
 from actors.model.cause import Cause
-from actors.model.job import Attempt, Summary, Task
+from actors.model.job import Attempt, Output, Summary, Task
 from actors.model.job_files import ArtifactRecord
 from actors.model.leftovers import Leftovers
 from actors.model.notice import Notice
 from actors.model.secret import Secret
 from actors.model.spec import Checkpoint, Concurrency, Placement, Retry
+from actors.model.topic import Batch
 from actors.model.trigger import ServerJob, ServeSource
 from actors.model.usual_node import UsualNode
 from tests.unit.jobs.scene import KEY, NOW, SAVES, Scene, attempt, interrupted, job, node, running
@@ -330,6 +331,7 @@ def killed(why, **fields):
 
 
 LATE = "it did not start in pool cloud in time"
+BATCH, MARK = {"batch": Batch("t", "g", "p/0", 0, 3, 9)}, b'{"commit": 1}'
 NUMBER = {"output_schema": {"type": "integer"}}
 
 
@@ -372,6 +374,24 @@ NUMBER = {"output_schema": {"type": "integer"}}
         exited(), {}, FiledOutput("", reason="output"), {"outcome": "failed", "output": None}
     ),
     "no output to ignore lines for": (exited(output_ignores_json=True), {}, None, {"output": None}),
+    "several documents": (
+        exited(output=b"2", output_ignores_json=True), {}, None,
+        {"outcome": "failed", "reason": "output"},
+    ),
+    "several documents that are allowed": (
+        exited(output=b"2", output_ignores_json=True), {"ignore": ("truncated_output",)}, None,
+        {"outcome": "succeeded", "output": Output(b"2", 1, ignores_json=True)},
+    ),
+    "a batch's last mark": (
+        exited(output=MARK, output_ignores_json=True), BATCH, None,
+        {"outcome": "succeeded", "output": Output(MARK, len(MARK))},
+    ),
+    "several documents of a batch": (
+        exited(output=b"2", output_ignores_json=True), BATCH, None, {"outcome": "failed"}
+    ),
+    "a mark without a batch": (
+        exited(output=MARK, output_ignores_json=True), {}, None, {"outcome": "failed"}
+    ),
 })  # fmt: skip
 def test_how_an_exit_ends_an_attempt(record, fields, filed, expected):
     found = ending(record, job("j", **fields).spec, filed)

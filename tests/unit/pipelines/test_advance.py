@@ -110,12 +110,12 @@ def test_a_run_says_with_what_its_step_failed() -> None:
 
 
 def test_a_gate_that_time_approved_has_an_output_of_the_same_form() -> None:
-    asked = {**JOB, "args": ["by ${steps.a.output.approved_by}", "${steps.a.output.comment}"]}
+    asked = {**JOB, "args": ["${steps.a.output.approved_by}", "${steps.a.output.comment}"]}
     run = World({"a": {"gate": {"timeout": "10s", "on_timeout": "approve"}}, "b": asked})
     run.go_on()
     run.now += 10_000
     run.go_on()
-    assert run.spec_of("b").argv[1:] == ("by ", "the gate timed out: approve")
+    assert run.spec_of("b").argv[1:] == ("", "the gate timed out: approve")
 
 
 @pytest.mark.parametrize("end_first", [False, True])
@@ -192,7 +192,7 @@ def test_a_relative_directory_of_a_stored_definition_still_starts_at_the_root() 
     ("output", "why"),
     [
         ("99999999999999999999", "does not fit in 64 bits"),
-        ("1e999", "out of range"),
+        ("1e999", "expected JSON, got Infinity"),
         ("[" * 40 + "]" * 40, "SPEC_DEPTH"),
         ("[" * 970 + "]" * 970, "recursion|SPEC_DEPTH"),  # Python 3.11 runs out of stack first
     ],

@@ -1,4 +1,4 @@
-"""A doubtful value gives a warning, and changes no result."""
+"""A null in an `if`, or a wrong value whose code is ignored, gives only a warning."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from actors.core.spec.job import job_warnings
 from tests.unit.pipelines.world import JOB, World, after, messages
 
 SKIPPED = JOB | {"if": "false"}
+GAPS = ["missing_value"]
 PATH = "/data/${steps.a.output.dir}"
 GAP = "steps.a.output.dir is missing, because a was skipped, so it adds nothing to "
 
@@ -45,7 +46,8 @@ def started(jobs: dict[str, Any], **more: Any) -> World:
     ],
 )
 def test_conditions(output: str, condition: str, state: str, expected: str) -> None:
-    step = after(output, **{"if": condition.replace("X", "steps.a.output")}).step("b")
+    asked = {"if": condition.replace("X", "steps.a.output"), "ignore": ["mismatched_types"]}
+    step = after(output, **asked).step("b")
     assert step.state == state
     assert len(step.warnings) == (1 if expected else 0)
     assert expected.replace("X", "steps.a.output") in "".join(messages(step))
@@ -92,7 +94,7 @@ def test_an_optional_input_may_be_a_flag_but_no_operand() -> None:
     ],
 )
 def test_a_missing_value_inside_text(use: dict[str, Any]) -> None:
-    step = started({"a": SKIPPED, "b": JOB | use | {"depends": "a.ended"}}).step("b")
+    step = started({"a": SKIPPED, "b": JOB | use | {"depends": "a.ended"}}, ignore=GAPS).step("b")
     assert (step.state, messages(step)) == ("running", (f'{GAP}"{PATH}"',))
 
 
@@ -102,7 +104,9 @@ def test_a_missing_value_on_its_own_stays_silent() -> None:
 
 
 def test_a_map_names_the_item_that_left_a_gap() -> None:
-    world = started({"b": JOB | {"map": {"over": ["x", None, ""]}, "args": ["/data/${item}"]}})
+    world = started(
+        {"b": JOB | {"map": {"over": ["x", None, ""]}, "args": ["/data/${item}"]}}, ignore=GAPS
+    )
     for index in range(3):
         world.end_job("b", index=index)
     world.go_on()
@@ -113,7 +117,7 @@ def test_a_map_names_the_item_that_left_a_gap() -> None:
 
 
 def test_a_gap_in_the_outputs_of_a_run() -> None:
-    run = started({"a": SKIPPED}, outputs={"path": PATH}).run
+    run = started({"a": SKIPPED}, outputs={"path": PATH}, ignore=GAPS).run
     assert (run.state, run.outputs) == ("succeeded", {"path": "/data/"})
     assert messages(run) == (f'{GAP}"{PATH}"',)
 
@@ -132,7 +136,7 @@ def test_a_gap_in_the_outputs_of_a_run() -> None:
 )
 def test_malformed_dates(name: str, value: str, count: int) -> None:
     schema, given = {"properties": {"days": {"items": {"format": name}}}}, {"days": [value]}
-    world = started({"a": JOB}, inputs=schema)
+    world = started({"a": JOB}, inputs=schema, ignore=["malformed_date"])
     world.begin(given)
     assert [text.partition(":")[0] for text in messages(world.run)] == ["inputs.days[0]"] * count
     assert len(list(job_warnings(JOB | {"input_schema": schema, "input": given}))) == count

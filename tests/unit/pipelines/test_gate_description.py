@@ -2,9 +2,18 @@
 
 from __future__ import annotations
 
+import pytest
+
 from actors.core import dag
+from actors.core.dag.description import description_of
+from actors.core.health.gates import assess_gate
 from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.errors import InvalidSpec
+from actors.model import keys
+from actors.model.pipeline import Gate, PipelineSpec, StepSpec
+from jobd.api.view_builders.runs import run_view
 from tests.unit.pipelines.over_http import advance
+from tests.unit.pipelines.world import JOB, World
 
 DIGEST_IN_0_1_0 = "a87aa9ca8cce531e9df86f0c22ec3522"
 
@@ -47,3 +56,31 @@ def test_a_pipeline_and_every_kind_of_step_have_a_description(served):
     run = served.api("POST", "/pipelines/p/trigger", {}).json["run_id"]
     graph = served.api("GET", f"/runs/{run}").json["graph"]
     assert [step["description"] for step in graph] == ["A", "B", "C"]
+
+
+def test_templates_are_filled_in_as_far_as_they_have_values():
+    asks = "Deploy ${inputs.commit} as ${steps.a.output}${inputs.note}, not $${run.id}?"
+    gate = {"gate": {"description": asks}, "needs": "b", "notify": True}
+    jobs = {"a": JOB, "b": JOB | {"needs": "a"}, "ask": gate}
+    world = World(jobs, inputs={"properties": {"commit": {}, "note": {}}}, given={"commit": "c0"})
+    world.play()
+    filled = "Deploy c0 as 1${inputs.note}, not ${run.id}?"
+    entry = world.state.get(keys.run(world.run_id))
+    assert run_view(world.state, world.run_id, entry).gates[0].description == filled
+    assert assess_gate(world.state, keys.step(world.run_id, "ask")).last.detail == filled
+    for_narrow = description_of(world.state, world.run_id, world.run, "ask", shows_outputs=False)
+    assert for_narrow.startswith("Deploy c0 as ${steps.a.output}")
+
+
+@pytest.mark.parametrize("name", ["inputs.x", "steps.a.output", "steps.no.state", "item", "a.b"])
+def test_a_template_that_never_has_a_value_is_refused_but_stops_no_stored_pipeline(name):
+    with pytest.raises(InvalidSpec) as refused:
+        World({"a": JOB, "ask": {"gate": {"description": f"${{{name}}}"}}})
+    assert refused.value.problems[0].path == "$.jobs.ask.gate.description"
+    world = World({"a": JOB})
+    gate = StepSpec(name="ask", gate=Gate(description=f"${{{name}}}"))
+    world.store(PipelineSpec(name="p", steps=(gate,)))
+    world.begin()
+    world.go_on()
+    entry = world.state.get(keys.run(world.run_id))
+    assert run_view(world.state, world.run_id, entry).gates[0].description == f"${{{name}}}"

@@ -115,3 +115,13 @@ def test_an_imported_workflow_with_status_functions(seed: int) -> None:
         spec = read_workflow(as_workflow(jobs).encode()).specs[0]
         world = World(spec["jobs"], inputs=spec["inputs"])
         assert in_jobd(world, jobs) == on_github(jobs), jobs
+
+
+def test_an_imported_job_gets_empty_text_for_the_output_of_a_failed_job() -> None:
+    build = {"steps": [{"id": "s", "run": "false"}], "outputs": {"v": "${{ steps.s.outputs.v }}"}}
+    tell = {"needs": "a", "if": "always()", "steps": [{"run": "true"}]}
+    tell["env"] = {"TEXT": "built ${{ needs.a.outputs.v }}"}
+    text = json.dumps({"name": "w", "on": "push", "jobs": {"a": build, "b": tell}})
+    world = World(read_workflow(text.encode()).specs[0]["jobs"])
+    assert world.play({"a"}) == {"a", "b"}
+    assert world.spec_of("b").environment["TEXT"] == "built "

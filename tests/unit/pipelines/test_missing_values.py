@@ -56,9 +56,9 @@ def test_a_skipped_step_shows_the_values_that_it_saw() -> None:
     ],
 )
 def test_the_use_of_an_output_that_was_never_written_warns(use: dict[str, Any]) -> None:
-    (warning,) = messages(after("", **use).step("b"))
+    (warning,) = messages(after("", **use, ignore=["empty_output"]).step("b"))
     assert warning.startswith("steps.a.output is empty, because a succeeded without writing")
-    assert warning not in messages(after("null", **use).step("b"))
+    assert warning not in messages(after("null", **use, ignore=["missing_value"]).step("b"))
 
 
 @pytest.mark.parametrize(
@@ -75,8 +75,13 @@ def test_a_step_that_is_guarded_by_a_test_for_null_stays_silent() -> None:
 
 
 def test_a_step_passes_on_the_warnings_of_its_sub_run() -> None:
-    world = World({"sub": {"pipeline": "child"}, "b": JOB | {"input_from": {"job": "sub"}}})
-    world.upgraded().define("child", {"x": JOB | {"if": "run.id > 1"}})
+    world = World(
+        {"sub": {"pipeline": "child"}, "b": JOB | {"input_from": {"job": "sub"}}},
+        ignore=["empty_output"],
+    )
+    world.upgraded().define(
+        "child", {"x": JOB | {"if": "run.id > 1", "ignore": ["mismatched_types"]}}
+    )
     world.go_on()
     parent, world.run_id = world.run_id, world.step("sub").run
     world.go_on()
@@ -88,7 +93,7 @@ def test_a_step_passes_on_the_warnings_of_its_sub_run() -> None:
 
 def test_a_map_passes_on_the_warnings_of_its_sub_runs(node) -> None:
     shop = Shop(node)
-    shop.define({"x": JOB | {"if": "run.id > 1"}}, "child")
+    shop.define({"x": JOB | {"if": "run.id > 1", "ignore": ["mismatched_types"]}}, "child")
     shop.define({"b": {"pipeline": "child", "map": {"over": [{"order": 1}, {"order": 2}]}}})
     step = shop.step(shop.start())
     assert step["state"] == "succeeded"

@@ -260,6 +260,7 @@ def test_a_run_that_only_the_history_has_looks_as_it_did(served: Facade) -> None
     evicted(served, runs[0])
     listed[2]["archived"] = True
     before[0] = before[0].replace(b'"archived":false', b'"archived":true')
+    before[0] = before[0].replace(b'"keeping_start":"sum"', b'"keeping_start":""')  # no rerun
     assert [served.api("GET", f"/runs/{runs[0]}{look}").body for look in looks] == before
     assert served.api("GET", "/runs").json["items"] == listed
     pages, cursor = [], ""

@@ -86,7 +86,7 @@ class World(Given):
             self.go_on()
         return ran
 
-    def run_again(self, since: str = "failed", **more: Any) -> str:
+    def run_again(self, since: str | None = "failed", **more: Any) -> str:
         """Begin a rerun, which is the run from now on; return the id of the earlier one."""
         earlier, self.run_id = self.run_id, self.new_id()
         begun = dag.rerun(

@@ -145,21 +145,11 @@ UNFINISHED = {
     "unmoved_checkpoint": cannot_move,
     "unsaved_interruptions": is_interrupted_unsaved,
 }
-# The keys of a step `a`, and further keys of its pipeline. The step `quiet` writes no output.
-OF_STEPS = {
-    "empty_output": ({"needs": ["quiet"], "args": ["-${steps.quiet.output}"]}, {}),
-    "malformed_date": (
-        {},
-        {"inputs": {"properties": {"day": {"format": "date", "default": "1.2."}}}},
-    ),
-    "mismatched_types": (
-        {"if": "inputs.n == 1"},
-        {"inputs": {"properties": {"n": {"default": "1"}}}},
-    ),
-    "missing_value": ({"args": ["-${inputs.n}"]}, {"inputs": {"properties": {"n": {}}}}),
-}
+# The conditions of a step `a`, whose pipeline has the optional input `n`.
+OF_STEPS = {"mismatched_types": "inputs.n > 1", "missing_value": "inputs.n == 1"}
+OPTIONAL_N = {"properties": {"n": {}}}
 OF_WHOLE_FAN_OUT = ("fresh_start", "unmatched_artifacts", "unused_gpu")
-OWN_TESTS = ("failed_download", "missed_event")
+OWN_TESTS = ("empty_output", "failed_download", "malformed_date", "missed_event")
 
 
 def cases(rows, kinds):
@@ -272,9 +262,8 @@ def test_a_notice_of_unfinished_work(served, jobctl, code, kind, is_ignored):
 @pytest.mark.parametrize("is_ignored", [False, True])
 @pytest.mark.parametrize("code", OF_STEPS)
 def test_a_notice_about_a_runs_values(served, jobctl, code, is_ignored):
-    step, keys_of_pipeline = OF_STEPS[code]
-    steps = {"quiet": JOB, "a": JOB | step}
-    work = start_pipeline(served, steps, ignore=[code] if is_ignored else [], **keys_of_pipeline)
+    steps = {"a": JOB | {"if": OF_STEPS[code]}}
+    work = start_pipeline(served, steps, ignore=[code] if is_ignored else [], inputs=OPTIONAL_N)
     finish(served)
     (check_silenced if is_ignored else check_shown)(served, jobctl, work, code)
 
@@ -318,11 +307,12 @@ def test_a_steps_job_ignores_what_its_pipeline_ignores(served):
 
 
 def test_ignored_notices_about_values_displace_no_other(served):
-    outputs = {name: f"{name}${{inputs.n}}" for name in "abcd"} | {"e": "-${steps.a.output}"}
-    more = {"inputs": {"properties": {"n": {}}}, "outputs": outputs, "ignore": ["missing_value"]}
-    work = start_pipeline(served, {"a": JOB}, **more)
+    inputs = {"properties": {name: {} for name in "abcde"}}
+    condition = " || ".join(f"inputs.{name} > 1" for name in "abcd") + " || inputs.e == 1"
+    steps = {"a": JOB | {"if": condition}}
+    work = start_pipeline(served, steps, inputs=inputs, ignore=["mismatched_types"])
     finish(served)
-    assert listed(served, work)[0]["code"] == "empty_output"
+    assert listed(served, work)[0]["code"] == "missing_value"
 
 
 @pytest.mark.parametrize("kind", ["job", "step"])
@@ -366,8 +356,9 @@ def notices_everywhere(served, code, kind):
     """Provoke a notice, and return the lists of its work, of the history and of a cache hit."""
     node, earlier_jobs = served.node, dict(served.node.state.scan(keys.JOBS))
     if code in OF_STEPS:
-        step, keys_of_pipeline = OF_STEPS[code]
-        work = start_pipeline(served, {"quiet": JOB, "a": JOB | step}, **keys_of_pipeline)
+        work = start_pipeline(
+            served, {"b": JOB, "a": JOB | {"if": OF_STEPS[code]}}, inputs=OPTIONAL_N
+        )
         finish(served)
         return [listed(served, work)]
     job = JOB | {"args": [str(len(earlier_jobs))]}

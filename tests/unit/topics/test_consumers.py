@@ -361,7 +361,7 @@ def test_a_job_commits(records, offset, expected):
     }
 )
 def test_an_attempt_that_fails_commits_up_to_its_mark(result, output, offset, detail):
-    state, kept = consuming(RUNNING), Output(output, len(output), ignores_json=True)
+    state, kept = consuming(RUNNING), Output(output, len(output))
     ending = Ending(result, "exit", output=kept if result == "succeeded" else None)
     changes = written(
         state, commit.finish_batch(state, ATTEMPT, ending, output, now_ms=NOW, rand=0)
@@ -370,7 +370,6 @@ def test_an_attempt_that_fails_commits_up_to_its_mark(result, output, offset, de
         offset,
         detail,
     )
-    assert not any(entry.record.ignores_json for _, entry in state.scan("output/"))
 
 
 @cases(

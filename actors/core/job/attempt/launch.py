@@ -17,6 +17,7 @@ from actors.core.job.apps.deployed import misfit
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
 from actors.core.job.files.copies import copy_every_ms
 from actors.core.job.finish import LOST, Ending, with_cause
+from actors.core.job.output import SEVERAL_DOCUMENTS, TRUNCATED_OUTPUT, marked_offset
 from actors.core.job.stopping.interrupted import may_start_again
 from actors.core.job.stopping.stop_reasons import (
     DRAINED,
@@ -429,7 +430,11 @@ def _with_output(
         output = Output(text, len(text)) if text is not None else None
     if reason:
         return replace(failed, reason=reason, detail=detail, output=output)
-    if output is not None and exit_.output_ignores_json:
+    # A batch's earlier marks are no lost output.
+    is_commit = spec.batch is not None and marked_offset(exit_.output or b"") is not None
+    if output is not None and exit_.output_ignores_json and not is_commit:
+        if TRUNCATED_OUTPUT not in spec.ignore:
+            return replace(failed, reason="output", detail=SEVERAL_DOCUMENTS, output=output)
         output = replace(output, ignores_json=True)
     detail = "; ".join(filter(None, (detail, failed.detail)))
     if notice := ignored_line_notice(spec):

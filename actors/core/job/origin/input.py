@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import msgspec
@@ -10,8 +11,9 @@ from actors import limits
 from actors.core.job.origin.modules import with_module
 from actors.core.python.own_keys import NO_GROUP, is_group_input
 from actors.core.records import content
+from actors.core.spec.date_formats import MALFORMED_DATE, date_problems
 from actors.core.spec.json_schema import value_problems
-from actors.core.spec.problems import Problems, TooManyProblemsError, format_path
+from actors.core.spec.problems import Path, Problems, TooManyProblemsError, format_path
 from actors.core.spec.template import fill
 from actors.core.store.view import View
 from actors.errors import InvalidInput, InvalidSpec
@@ -25,6 +27,17 @@ def input_problems(template: JobSpec, value: Any) -> list[str]:
     if template.input_schema is None:
         return []
     found = value_problems(template.input_schema, value)
+    return _as_lines(found) or date_errors(template, value)
+
+
+def date_errors(spec: JobSpec, value: Any) -> list[str]:
+    """Return the reasons to refuse the dates in a job's input."""
+    if spec.input_schema is None or MALFORMED_DATE in spec.ignore:
+        return []
+    return _as_lines(date_problems(spec.input_schema, value))
+
+
+def _as_lines(found: Iterable[tuple[Path, str]]) -> list[str]:
     return [f"{format_path(path)}: {message}" if path else message for path, message in found]
 
 

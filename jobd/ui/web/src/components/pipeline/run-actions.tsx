@@ -2,37 +2,61 @@ import dynamic from "next/dynamic";
 import type { ReactNode } from "react";
 import { Action, ButtonTo } from "../action";
 import { Archived } from "../archived";
+import type { Field } from "../fields";
 import { More } from "../more";
 import { pageOf } from "@/lib/address";
 import { json } from "@/lib/api";
 import { verb } from "@/lib/command";
 import type { RunBegun, RunDetail, RunView } from "@/lib/schema";
 
-type Run = RunView & Pick<RunDetail, "checkpoints" | "outdated">;
+type Run = RunView & Pick<RunDetail, "checkpoints" | "outdated" | "keeping_start">;
 
 const RerunPlan = dynamic(() => import("./rerun-plan"));
 
-/** The parts of a dialog that repeats a run. If the pipeline has changed, it offers both definitions. */
-function repeating(run: Run, from: string, resume = false) {
+type Values = Record<"definition" | "steps", string>;
+
+/**
+ * The parts of a dialog that repeats a run. If the pipeline has changed, it offers both definitions.
+ * If a step of `finally` may have undone the successful steps, it asks whether to reuse them.
+ */
+function repeating(run: Run, asked: string, resumes = false) {
   const definition = {
     label: "Definition",
     help: "The pipeline has changed since this run.",
     options: { latest: "The current definition", same: "The definition of this run" },
   };
-  const isLatest = (values: Record<"definition", string>) => values.definition === "latest";
+  const repeat = { repeat: "Repeat every step" };
+  const reuse = { reuse: "Reuse the successful steps" };
+  const steps = {
+    label: "Earlier steps",
+    help: "A step of finally has run, and may have undone what earlier steps did.",
+    options: resumes ? { ...reuse, ...repeat } : { ...repeat, ...reuse },
+  };
+  const isInDoubt = asked === "failed" && Boolean(run.keeping_start);
+  const fields = { ...(run.outdated && { definition }), ...(isInDoubt && { steps }) };
+  const isLatest = (values: Values) => values.definition === "latest";
+  const startOf = (values: Values) => (values.steps === "repeat" ? "start" : asked);
   return {
-    fields: run.outdated ? { definition } : undefined,
-    preview: (values: Record<"definition", string>) =>
-      isLatest(values) && <RerunPlan run={run} from={from} />,
-    command(values: Record<"definition", string>) {
+    fields: run.outdated || isInDoubt ? (fields as Record<keyof Values, Field>) : undefined,
+    preview: (values: Values) => isLatest(values) && <RerunPlan run={run} from={startOf(values)} />,
+    command(values: Values) {
       const latest = isLatest(values);
+      const from = startOf(values);
+      const resume = resumes && from !== "start";
+      // Unless the viewer has chosen, the node decides whether the failed steps are a safe start.
+      const isChosen = isInDoubt || from !== "failed";
       const flags = [
-        ...(resume ? ["--resume"] : ["--from", from]),
+        ...(resume ? ["--resume"] : []),
+        ...(isChosen ? ["--from", from] : []),
         ...(latest ? ["--latest"] : []),
       ];
       return {
         ...verb("run", "rerun", run.id, ...flags),
-        ...json({ ...(resume ? { resume } : { from }), ...(latest && { latest }) }),
+        ...json({
+          ...(resume && { resume }),
+          ...(isChosen && { from }),
+          ...(latest && { latest }),
+        }),
       };
     },
     goTo: ({ run_id }: RunBegun) => pageOf("run", run_id),
