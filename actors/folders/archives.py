@@ -19,6 +19,7 @@ from actors.core.files.listing import (
     check_listing_size,
     check_path,
     check_size,
+    is_private,
 )
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import SPECIAL, Packed, Progress, Skipped, Store, skipping, split
@@ -44,8 +45,9 @@ def tar_header(entry: FileEntry, *, prefix: str = "", world_writable: bool = Fal
     """Return the header of an entry. `prefix` goes before its path, and ends with a slash."""
     member = tarfile.TarInfo(prefix + entry.path)
     member.type, member.size, member.linkname = _TYPES[entry.kind], entry.size_bytes, entry.target
-    is_plain = entry.kind == "file" and not entry.is_executable
-    member.mode = (0o666 if is_plain else 0o777) & ~(0 if world_writable else 0o022)
+    # A container's user may not be the owner, so no file is private there.
+    shared = replace(entry, is_private=False)
+    member.mode = shared.widest_mode if world_writable else entry.widest_mode & ~0o022
     member.mtime = time_in_archive(entry)
     return member.tobuf(tarfile.PAX_FORMAT, "utf-8")
 
@@ -177,7 +179,8 @@ class _Reader:
     def _entry(self, member: tarfile.TarInfo, path: str) -> FileEntry | None:
         check_path(path)
         if member.isreg():
-            return FileEntry(path, "file", member.size, (), bool(member.mode & 0o100))
+            is_executable, private = bool(member.mode & 0o100), is_private(member.mode)
+            return FileEntry(path, "file", member.size, (), is_executable, is_private=private)
         if member.isdir():
             return FileEntry(path, "directory")
         if member.issym():

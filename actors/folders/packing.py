@@ -11,6 +11,8 @@ from io import BufferedReader
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.files.listing import (
     FileEntry,
@@ -19,6 +21,7 @@ from actors.core.files.listing import (
     check_path,
     check_size,
     digest_of,
+    is_private,
 )
 from actors.errors import InvalidInput
 
@@ -104,6 +107,13 @@ class Packed:
         entries = [entry for entry in self.entries if entry.path not in paths]
         is_same = len(entries) == len(self.entries)
         return self if is_same else Packed(entries, self.skipped, self._sources)
+
+    def without_privacy(self) -> Packed:
+        """Return the set without its marks on private files."""
+        if not any(entry.is_private for entry in self.entries):
+            return self
+        entries = [replace(entry, is_private=False) for entry in self.entries]
+        return Packed(entries, self.skipped, self._sources)
 
     def read(self, digest: str) -> bytes:
         """Return a chunk of the listing, or read a chunk of a file again.
@@ -265,7 +275,10 @@ def _file(
             cache.put(found, chunks)
     elif progress is not None:
         progress(found.stat.st_size)
-    return FileEntry(found.path, "file", found.stat.st_size, chunks, is_executable(found))
+    size_bytes, private = found.stat.st_size, is_private(found.stat.st_mode)
+    return FileEntry(
+        found.path, "file", size_bytes, chunks, is_executable(found), is_private=private
+    )
 
 
 def _read(found: Found, store: Store | None, progress: Progress | None) -> tuple[str, ...]:

@@ -120,7 +120,7 @@ def unpack_new(
             if entry.kind == "link":
                 make_link(directory / path, entry.target)
             elif entry.kind == "file" and not (supply and supply(entry, directory / path)):
-                descriptor = os.open(f"{directory}/{path}", CREATE_FLAGS, _mode(entry))
+                descriptor = os.open(f"{directory}/{path}", CREATE_FLAGS, entry.widest_mode)
                 try:
                     _write_pieces(descriptor, entry.path, entry.pieces(), read, progress)
                 finally:
@@ -139,10 +139,6 @@ def _missing_folders(entry: FileEntry, folders: Container[str]) -> list[str]:
         missing.append(path)
         path = path.rpartition("/")[0]
     return missing[::-1]
-
-
-def _mode(entry: FileEntry) -> int:
-    return 0o777 if entry.is_executable else 0o666
 
 
 def _write_pieces(
@@ -286,7 +282,7 @@ class _Writer:
         if started == 0:
             partial.unlink(missing_ok=True)
         flags = CONTINUE_FLAGS if started else CREATE_FLAGS
-        descriptor = os.open(partial, flags, _mode(entry))
+        descriptor = os.open(partial, flags, entry.widest_mode)
         with open(descriptor, "wb", 0) as file:  # noqa: PTH123 - it opens a descriptor
             if started:
                 file.truncate(file.seek(min(started * limits.FILE_CHUNK_BYTES, entry.size_bytes)))

@@ -188,7 +188,7 @@ class WorkDirectories:
             remove_tree(files, check)
         files.mkdir(0o700, parents=True)
         write_files(as_arriving(entries, file_clock_ns()), files, read, check)
-        apply_umask(files, umask, check)
+        apply_umask(files, entries, umask, check)
         if user is not None:
             hand_over(files, user, check)
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from actors.core.supervisor.attempt_mark import LEAST_MARK
 
+PACKAGE_FOLDERS: Final = ("/site-packages/", "/dist-packages/")
 _LIMIT_LINE: Final = b"Max realtime timeout"
 _FIRST_NAMESPACE: Final = 0xEFFFFFFC  # PROC_PID_INIT_INO, in every kernel
 _EXITING: Final = 0x4  # PF_EXITING: it has begun to end, and closed some of its files
@@ -48,6 +49,14 @@ def name_of(pid: int) -> str:
     if not fields or int(fields[6]) & _EXITING:
         return ""
     return name.partition(b"(")[2].decode(errors="replace")
+
+
+def is_library_helper(command: bytes) -> bool:
+    """Return whether a process with this command line serves Python or one of its libraries."""
+    if b".resource_tracker import main" in command:
+        return True  # multiprocessing starts it for the first lock, as in tqdm
+    program_and_script = os.fsdecode(b" ".join(command.split(b"\0")[:2]))
+    return any(folder in program_and_script for folder in PACKAGE_FOLDERS)
 
 
 def parent_of(pid: int) -> int:

@@ -9,9 +9,8 @@ import time
 from contextlib import suppress
 from typing import Any, Final
 
-from actors.backends.machine.proc import read_proc
+from actors.backends.machine.proc import is_library_helper, read_proc
 
-PACKAGE_FOLDERS: Final = ("/site-packages/", "/dist-packages/")
 _EXEC_S: Final = 1.0
 
 
@@ -23,15 +22,19 @@ def children() -> set[int]:
     return set()
 
 
+def stop_children(among: set[int]) -> None:
+    """Ask those of these processes to stop that are still children of this one."""
+    for pid in among and among & children():
+        with suppress(OSError):
+            os.kill(pid, signal.SIGTERM)
+
+
 def is_helper(pid: int) -> bool:
     """Return whether a process serves Python or a library, and so may stay for later calls."""
     command = _command_of(pid)
     if command == read_proc("/proc/self/cmdline"):
         return False  # a fork runs the call's own code
-    if b".resource_tracker import main" in command:
-        return True  # multiprocessing starts it for the first lock, as in tqdm
-    program_and_script = os.fsdecode(b" ".join(command.split(b"\0")[:2]))
-    return any(folder in program_and_script for folder in PACKAGE_FOLDERS)
+    return is_library_helper(command)
 
 
 def _command_of(pid: int) -> bytes:

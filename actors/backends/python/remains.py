@@ -25,11 +25,11 @@ from types import CodeType, FrameType
 from typing import Any, Final
 from weakref import WeakSet
 
-from actors.backends.machine.proc import name_of
+from actors.backends.machine.proc import PACKAGE_FOLDERS, name_of
 from actors.backends.python.helper_processes import (
-    PACKAGE_FOLDERS,
     children,
     is_helper,
+    stop_children,
     stop_idle_fork_server,
 )
 from actors.system.prctl import SET_CHILD_SUBREAPER, prctl
@@ -108,6 +108,10 @@ class Remains:
         yield
         self._own_threads |= self._settled_threads() - self._muted
         self._own_children, self._own_entries = children(), self._entries()
+
+    def stop_own_processes(self) -> None:
+        """Stop the servers of the setup and the imports, which are no call's unfinished work."""
+        stop_children(self._own_children)
 
     def move_files(self, folder: str) -> bool:
         """Move a call's files to a folder, and return whether none is left."""

@@ -6,12 +6,12 @@ import atexit
 import gc
 import os
 import sys
-from functools import partial
 from typing import Any, NoReturn
 
 from actors.backends.python.boundary import Boundary
 from actors.backends.python.calls import call_function
 from actors.backends.python.event_loop import EventLoop
+from actors.backends.python.helper_processes import children, stop_children
 from actors.backends.python.job_module import JobModule
 from actors.backends.python.sent_files import SentFiles
 from actors.backends.python.tracebacks import fail, install_hook
@@ -29,10 +29,17 @@ def run(module: JobModule, call: Any) -> NoReturn:
         except Exception as error:
             sys.exit(fail(error))
         sys.exit()
-    boundary = Boundary(EventLoop())
-    code = call_function(partial(module.function, function), secrets, boundary, SentFiles())
+    servers: set[int] = set()  # of the setup and the imports; they aren't unfinished work
+
+    def load() -> Any:
+        found = module.function(function)
+        servers.update(children())
+        return found
+
+    code = call_function(load, secrets, Boundary(EventLoop()), SentFiles())
     die_if_stopped()
     clean_up(module)
+    stop_children(servers)
     os._exit(code)
 
 

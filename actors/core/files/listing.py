@@ -38,6 +38,7 @@ _PAGE_MAGIC: Final = b"jobd-page-1\n"
 _PAGE_LEAST_ROWS: Final = 32
 _PAGE_END_EVERY: Final = 256  # rows, on average
 _PAGE_BYTES: Final = 256 * 1024
+_PRIVATE: Final = "private"  # in place of a target, so that earlier releases can read the row
 _ROW_CHUNKS: Final = 4096  # a longer file continues in the next row
 
 
@@ -51,6 +52,13 @@ class FileEntry(msgspec.Struct, frozen=True, gc=False):
     is_executable: bool = False
     target: str = ""
     modified_ns: int | msgspec.UnsetType = msgspec.UNSET  # no part of a listing; see `times.py`
+    is_private: bool = False  # only the file's owner could read it
+
+    @property
+    def widest_mode(self) -> int:
+        """The mode of a file or a folder, before a umask is applied."""
+        mode = 0o666 if self.kind == "file" and not self.is_executable else 0o777
+        return mode & 0o700 if self.is_private else mode
 
     def pieces(self) -> Iterator[tuple[str, int]]:
         """Yield the digest and the size of each chunk. Only the last chunk may be short."""
@@ -87,6 +95,11 @@ _Digest = Annotated[bytes, msgspec.Meta(min_length=_DIGEST_BYTES, max_length=_DI
 _Row = tuple[str, Kind, _Count, bytes, bool, str]  # the fields of a FileEntry
 _ROOT: Final = msgspec.msgpack.Decoder(tuple[_Count, _Count, list[tuple[_Digest, _Count]]])
 _PAGE: Final = msgspec.msgpack.Decoder(list[_Row])
+
+
+def is_private(mode: int) -> bool:
+    """Return whether only its owner can read a file with this mode."""
+    return not mode & 0o044
 
 
 def digest_of(data: bytes) -> str:
@@ -276,7 +289,8 @@ def _rows(entry: FileEntry) -> Iterator[_Row]:
     for start in range(0, len(entry.chunks) or 1, _ROW_CHUNKS):
         digests = bytes.fromhex("".join(entry.chunks[start : start + _ROW_CHUNKS]))
         left = entry.size_bytes - start * limits.FILE_CHUNK_BYTES
-        yield entry.path, entry.kind, left, digests, entry.is_executable, entry.target
+        target = _PRIVATE if entry.is_private else entry.target
+        yield entry.path, entry.kind, left, digests, entry.is_executable, target
 
 
 def _totals(entries: Sequence[FileEntry]) -> tuple[int, int]:
@@ -317,7 +331,10 @@ def read_page(data: bytes) -> list[FileEntry]:
         if rest or not (count - 1) * limits.FILE_CHUNK_BYTES < size_bytes <= limits.FILE_SET_BYTES:
             raise InvalidInput(f"the chunks of {path[:80]!r} are malformed")
         chunks = tuple(digests.hex(" ", _DIGEST_BYTES).split())
-        rows.append(FileEntry(path, kind, size_bytes, chunks, is_executable, target))
+        if kind == "file" and target == _PRIVATE:
+            rows.append(FileEntry(path, kind, size_bytes, chunks, is_executable, is_private=True))
+        else:
+            rows.append(FileEntry(path, kind, size_bytes, chunks, is_executable, target))
     return rows
 
 

@@ -35,6 +35,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "database_copied",
         "discarded_files",
         "files_left_in_worker",
+        "hidden_failure",
         "image_files_not_updated",
         "left_usual_node",
         "machine_in_script",

@@ -13,8 +13,12 @@ _ANY_PROCESS: Final = {
         "The node's kernel can't limit memory, so the job may use more than `resources.memory`."
     ),
     "process_out_of_memory": (
-        "The kernel killed one of the job's processes for lack of memory, but the job didn't fail "
-        "because of it. Its results may be incomplete."
+        "The kernel killed one of the job's processes for lack of memory. The job fails as `oom`, "
+        "unless it ignores this code."
+    ),
+    "unfinished_work": (
+        "JobD stopped processes that were still at work when the job ended. The job fails, unless "
+        "it ignores this code."
     ),
     "files_left_in_pool": (
         "Some files of the job's folder or checkpoint weren't copied out of its pool, so "

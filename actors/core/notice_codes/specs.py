@@ -37,9 +37,6 @@ CODES: Final[dict[str, str]] = {
         "A variable such as `CUDA_VISIBLE_DEVICES` chooses GPUs, although JobD chooses them for "
         "this job."
     ),
-    "hidden_failure": (
-        "A shell script can succeed although one of its lines, or the start of a pipe, has failed."
-    ),
     "ignored_in_pool": "The job's pool doesn't follow this setting.",
     "impossible_event": "JobD emits no event of this type, or such an event never starts work.",
     "impossible_filter": "A filter asks for a value that the field of these events never has.",

@@ -46,7 +46,6 @@ from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import AS_WRITTEN, PROGRAM_KEYS
-from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.job import job_warnings
 from actors.core.spec.json_schema import schema_problems
@@ -392,7 +391,7 @@ class _Reader:
         if MALFORMED_DATE in ignored_codes(self._obj) and type(known.get("ignore", [])) is list:
             with_codes = known | {"ignore": [*known.get("ignore", ()), MALFORMED_DATE]}
         self._problems.take(unfilled_problems(with_codes, self._now_ms), path)
-        for check in (job_warnings, _relative_volumes, unfilled_in_step, hidden_failures):
+        for check in (job_warnings, _relative_volumes, unfilled_in_step):
             self._warn(path, check(known))
         for where, message in templates_in_scripts(step):
             self._problems.add((*path, *where), message)

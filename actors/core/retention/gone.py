@@ -25,7 +25,9 @@ _NO_ROOM: Final = "to make room, or at a limit on the number of results, or unde
 _ASKED: Final = "at the end of the time that its spec had set"
 _AGED: Final = "at the end of the cluster's age for artifacts"
 # After these endings, the attempt's artifacts were collected.
-_COLLECTED: Final = frozenset(("exit", "signal", "timeout", "idle_timeout", "oom", "output"))
+_COLLECTED: Final = frozenset(
+    ("exit", "signal", "timeout", "idle_timeout", "oom", "output", "unfinished_work")
+)
 
 
 class Gone(NamedTuple):

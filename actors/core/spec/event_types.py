@@ -139,7 +139,8 @@ _FAILURES: Final = (
     "artifacts cancelled checkpoint concurrency damaged discarded_changes disk drained engine "
     "evicted exit expired fail_fast fatal files idle_timeout image import input install "
     "interrupted login module node_lost not_started oom output output_schema port processor "
-    "registry replay schedule_timeout signal spawn start_timeout tasks timeout trap volume"
+    "registry replay schedule_timeout signal spawn start_timeout tasks timeout trap "
+    "unfinished_work volume"
 )
 # The values of `reason` in the events of failures. A cancellation's reason can be any text.
 FAILURE_REASONS: Final = {

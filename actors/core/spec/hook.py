@@ -15,7 +15,6 @@ from actors.core.spec.cache import never_cached
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
 from actors.core.spec.form import AS_WRITTEN, COMMON, SecretName, secret_name
-from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
 from actors.core.spec.kinds import (
@@ -232,9 +231,7 @@ def _mistakes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     for action in ("job", "js"):
         if isinstance(job := written.get(action), dict):
             job = job | {"type": "js"} if action == "js" else job
-            for path, notice in chain(
-                job_warnings(job), never_cached(job), unfilled_in_job(job), hidden_failures(job)
-            ):
+            for path, notice in chain(job_warnings(job), never_cached(job), unfilled_in_job(job)):
                 yield (action, *path), notice
 
 

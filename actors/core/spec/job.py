@@ -34,7 +34,6 @@ from actors.core.spec.files import check_files
 from actors.core.spec.foreign_keys import JOB_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
-from actors.core.spec.hidden_failures import hidden_failures
 from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
 from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
@@ -130,9 +129,7 @@ def parse_job(
     if warnings is not None:
         holes = unfilled_in_job(job) if may_have_templates(source) else ()
         events = trigger_warnings(job.get("trigger"), ("trigger",))
-        is_costly = spec.trigger.defines or spec.checkpoint  # its files go a day after a success
-        hidden = hidden_failures(job) if is_costly else ()
-        found = chain(job_warnings(job), events, holes, hidden)
+        found = chain(job_warnings(job), events, holes)
         warnings += placed_warnings(found, reading.place, spec.ignore)
     return spec
 

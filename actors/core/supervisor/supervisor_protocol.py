@@ -93,6 +93,7 @@ PoolProblem = Literal["", "unreachable", "credential", "fenced", "unusable"]
 NOT_STARTED_IN_TIME: Final = "schedule_timeout"  # the reason of the kill at `start_within_ms`
 CTRL_C: Final = f"cancelled: {CTRL_C_TEXT}"  # the reason of the kill for Ctrl-C in `jobctl`
 SHUTDOWN: Final = "evicted: shutdown: its machine is shutting down"  # the reason of that kill
+LOST_PROCESS: Final = "process_out_of_memory"  # with this in `ignore`, a job may lose a process
 ENGINE_AWAY: Final = "engine"  # the obstacle of a container whose engine doesn't answer
 NOT_STARTED: Final = "not_started"  # the obstacle of a lost attempt that is known not to have run
 
@@ -135,6 +136,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     has_folder_terms: bool = False  # its pool has applied `InPool.folder_terms`
     skipped_caches: tuple[tuple[str, int], ...] = ()  # by its pool, as `largest_caches` names them
     failed_line: FailedLine | None = None  # the last one that the job's shell has reported
+    unfinished: str = ""  # names the processes that were stopped at work after the job's own exit
 
 
 class RunningContainer(msgspec.Struct, frozen=True, array_like=True):

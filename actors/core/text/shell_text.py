@@ -24,13 +24,6 @@ _WORD_OR_END: Final = r"""(?sx)
     | (?P<word> (?: \$\([^)]*+\)? | [^\s;&|()<>'"\\] | \\[^\n] | '[^']*+'?
                   | "(?:[^"\\]|\\.)*+"? )++ )
 """
-# Likewise, each of these alternatives may end with the script.
-_NOT_COMMANDS: Final = r"""(?sx)
-      \\. | '[^']*+'? | "(?:[^"\\]|\\.)*+"? | (?<!\S)\#[^\n]*
-    | (?<=[$=]) \( [^)]*+ \)? | (?<=\$) \{ [^}]*+ \}?
-    | (?<!<) <<-? [ ]? ['"\\]? (?P<end>\w{1,60}+) ['"]? (?P<rest>[^\n]*+)
-      .*? (?: \n\t*+(?P=end)(?=\n) | \Z )
-"""
 _QUOTED: Final = r"""(?msx)
       \\.
     | (?P<single> '[^']*')
@@ -76,18 +69,6 @@ def commands_of(script: str, most_tokens: int) -> Iterator[list[str]]:
         elif token["end"] and words:
             yield words
             words = []
-
-
-def bare_code(script: str) -> str:
-    """Return a script without its comments and escapes, and with its continued lines joined.
-
-    Each quoted text, substitution and here-document becomes `_`.
-    """
-    return re.sub(r"(&&|\|)\s+", r"\1 ", re.sub(_NOT_COMMANDS, _placeholder, script))
-
-
-def _placeholder(found: re.Match[str]) -> str:
-    return "" if found[0][0] in "#\\" else f"_{found['rest'] or ''}"
 
 
 def quotes_at(script: str, position: int) -> Quotes:

@@ -238,7 +238,7 @@ class WorkingDirectories:
         for source in spec.datasets:
             self._trees.place(source, top, worker)
         self._volumes.link(self._volumes.create(spec, sent), top)
-        apply_umask(top, spec.umask, worker.check)
+        apply_umask(top, sent, spec.umask, worker.check)
 
     async def _fetch(
         self, attempt: str, spec: JobSpec, in_use: ExitStack, files: NodeFiles

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import Selection, workspace_folder
+from actors.core.files.listing import is_private
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check, Stage
 from actors.core.job.files.copies import copy_every_ms
@@ -150,7 +151,7 @@ class ArtifactCollector:
             self._folders.store.admit(folder, {}, None, worker.check)  # deletes its secret files
             packed = self._folders.contents.pack_changes(selection, has_chunks, store, worker.check)
             packed = self._with_copied_out(packed, attempt, store, worker.check)
-            return packed.without(secret_places(spec))
+            return _as_artifacts(packed, spec)
 
         async with files.temporary_name() as name:
             return await files.take_from("disk", partial(pack, name), "one")
@@ -177,7 +178,7 @@ class ArtifactCollector:
     def _pack(
         self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
     ) -> Packed:
-        return self._pack_matches(attempt, folder, spec, store, worker).without(secret_places(spec))
+        return _as_artifacts(self._pack_matches(attempt, folder, spec, store, worker), spec)
 
     def _pack_matches(
         self, attempt: str, folder: str, spec: JobSpec, store: Store, worker: Worker
@@ -225,3 +226,10 @@ class ArtifactCollector:
             skipped=first_skipped(packed.skipped),
             has_result=any(path.startswith(f"{RESULT_FILES}/") for path in paths),
         )
+
+
+def _as_artifacts(packed: Packed, spec: JobSpec) -> Packed:
+    """Leave out a job's secret files. If its umask hides every file, no file was singled out."""
+    packed = packed.without(secret_places(spec))
+    hides_all = spec.type != "container" and is_private(~spec.umask)
+    return packed.without_privacy() if hides_all else packed

@@ -3,7 +3,6 @@ name: train
 type: container
 image: pytorch/pytorch:2.13.0-cuda12.6-cudnn9-runtime   # for an RTX 50 card, use cuda13.0
 command: |
-  set -e
   pip install -q transformers datasets accelerate
   python train.py
 environment: {PIP_BREAK_SYSTEM_PACKAGES: "1"}   # let pip install into the image's Python

@@ -55,21 +55,6 @@ def warned(reader, line, code):
 
 
 @pytest.mark.parametrize(
-    ("script", "advice"), [("false\n  echo on", "set -e"), ("ls absent | gzip >list.gz", "#!")]
-)
-def test_hidden_failure(reader, follow, script, advice):
-    def begin_with_advice(reader, screen):
-        first = screen.advice(advice)
-        reader.write({"job.yaml": read(reader, "job.yaml").replace("|\n", f"|\n  {first}\n")})
-        return reader.type(f"{screen.line} 2>&1 | grep -i 'failed.*exit code'")
-
-    start = "set -e\n  " if "|" in script else ""
-    reader.write({"job.yaml": f"name: a\ntrigger: manual\nshell: |\n  {start}{script}\n"})
-    line = "{ jobctl apply --adopt -f job.yaml && jobctl start a --wait; }"
-    follow(line, begin_with_advice)
-
-
-@pytest.mark.parametrize(
     ("words", "new"), [("`args`", "cmd: echo\nargs: [one]"), ("`shell`", "shell: echo one")]
 )
 def test_line_in_cmd(reader, follow, words, new):
@@ -99,13 +84,6 @@ def test_invalid_json_line(reader, follow):
     line = "echo '{}' | jobctl stream produce lines"
     step = typing("correct the JSON", line.format('{"id": 1}'))
     follow(line.format('{"id": 1,}'), step)
-
-
-def test_process_out_of_memory(reader, follow):
-    line = "jobctl run --memory {} -- sh -c 'head -c 100M /dev/zero | tail -c 99M | wc -c; true'"
-    if "[process_out_of_memory]" not in reader.type(line.format("30MiB")).text:
-        pytest.skip("this machine doesn't limit the memory of jobs")
-    follow(line.format("30MiB"), typing("raise `resources.memory`", line.format("300MiB")))
 
 
 def test_files_not_sent(reader, follow):

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.integration.job_files.conftest import artifacts, succeeded, upload
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.shares_node
 
@@ -23,3 +24,25 @@ def test_sent_files_follow_the_umask_but_secrets_stay_private(node, keys, umask,
     )
     found = artifacts(node, succeeded(node, job))["modes"].decode()
     assert found.split() == ["700", "600", *modes.split()]
+
+
+@pytest.mark.parametrize("keys", [{}, {"checkpoint": {"folder": True}}])
+@pytest.mark.parametrize(("umask", "key"), [(None, "600"), ("077", "644")])
+def test_a_published_site_is_readable_and_a_key_stays_private(node, tmp_path, keys, umask, key):
+    script = "mkdir public; echo new >public/index.html; install -m 600 /dev/null public/key"
+    build = succeeded(node, node.submit(shell=script, artifacts=["public"], umask=umask, **keys))
+    publish = f"cp -a public {tmp_path}/www"
+    succeeded(node, node.submit(shell=publish, files=[{"job": build}], **keys))
+    modes = [f"{(tmp_path / 'www' / e).stat().st_mode:o}"[-3:] for e in ("", "index.html", "key")]
+    assert modes == ["755", "644", key]
+
+
+def test_a_private_file_stays_private_on_its_way_there_and_back(node, tmp_path):
+    (tmp_path / "key").touch(0o600)
+    (tmp_path / "page").touch(0o644)
+    flags = ("--send", "key", "--send", "page", "--get", "out/")
+    Laptop(node, tmp_path)("run", *flags, "mkdir -p out; cp -p key page out", code=0)
+    assert [(tmp_path / "out" / e).stat().st_mode & 0o777 for e in ("key", "page")] == [
+        0o600,
+        0o644,
+    ]

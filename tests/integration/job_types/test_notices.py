@@ -79,6 +79,7 @@ OWN_TESTS = {
     "secrets_in_container": "integration/containers/test_full_disk.py",
     "uncollectable_artifact": "integration/containers/test_recovery.py",
     "undecoded_response": "unit/javascript/test_http.py",
+    "unfinished_work": "integration/node/test_scripts.py",
     "unset_fields_become_set": "unit/python/test_conversion.py",
     "uv_settings_ignored": "integration/python/test_later_installations.py",
 }

@@ -150,11 +150,16 @@ def test_out_of_memory_is_told_from_a_kill(tmp_path: Path) -> None:
         )  # a child died of it, the leader said so
         assert end.reason == "oom"
         spared = Launch(argv=(*below.argv[:2], f"{hog[0]} -c '{hog[2]}'; exit 0"))
-        end = await node.run(Launch(argv=spared.argv, memory_bytes=48 << 20), "spared")
+        end = await node.run(Launch(argv=spared.argv, memory_bytes=48 << 20), "failed")
+        assert (end.reason, end.notices) == ("oom", ())
+        waits = shell(f"{hog[0]} -c '{hog[2]}'; sleep 600", memory_bytes=48 << 20)
+        end = await node.run(waits, "waits")
+        assert (end.reason, end.detail) == ("oom", "it needed more than its 48.0 MiB of memory")
+        ignore = ("process_out_of_memory",)
+        end = await node.run(Launch(argv=spared.argv, memory_bytes=48 << 20, ignore=ignore), "on")
         assert (end.reason, end.code) == ("exit", 0)
         assert "a process of the job was killed, because it needed more than its " in end.detail
         assert [notice.code for notice in end.notices] == ["process_out_of_memory"]
-        assert end.detail in text_of(tmp_path, "spared", stream=0).decode()
         end = await node.run(shell("kill -9 $$", memory_bytes=48 << 20), "self")
         assert (end.reason, end.signal) == ("signal", 9)
         groups = [path for path, _, _ in os.walk("/sys/fs/cgroup")]  # those of others may end

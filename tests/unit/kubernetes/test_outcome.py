@@ -28,7 +28,7 @@ def pod_of(job, sidecar=RUNNING, metadata=None, **status):
         (exited(3), "", ("exit", 3, None, "")),
         (exited(139), "", ("signal", 139, 11, "")),
         (exited(137, "OOMKilled"), "", ("oom", 137, 9, "")),
-        (exited(0, "OOMKilled"), "", ("exit", 0, None, "")),
+        (exited(0, "OOMKilled"), "", ("oom", 0, None, "")),
         (exited(0), "timeout", ("timeout", 0, None, "")),
         (exited(143), outcome.cause_of_kill("killed:a\nb"), ("killed", 143, 15, "killed:a b")),
     ],

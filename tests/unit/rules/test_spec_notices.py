@@ -363,9 +363,6 @@ ROWS = {
     "extra_parameters": job(SCRIPT | {"code": "export function main(city, days = 3) {}"}),
     "foreign_template": anywhere(environment={"DAY": "{{ ds }}"}),
     "gpu_variable": anywhere(environment={"CUDA_VISIBLE_DEVICES": "1"}, **GPU),
-    "hidden_failure": job(
-        {"name": "a", "type": "command", "shell": "make\nmake install"}, (*SAVED, *STEPS, "hook")
-    ),
     "ignored_in_pool": job(JOB | {"placement": {"pool": "big"}, "preempt": True}, PLACED),
     "impossible_event": trigger("jobd:job:failure"),
     "impossible_filter": trigger("jobd:job:failed", filter={"exit_code": "1"}),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 
@@ -54,12 +55,39 @@ def test_a_script_runs_in_its_interpreter(tmp_path, argv_of, script, code, outpu
     "keys",
     [
         {"shell": f"#!/bin/bash -e{BASH}"},
+        {"shell": BASH},
+        {"shell": f"#!/bin/sh{BASH}", "umask": "077"},
+        {"type": "container", "image": "debian", "command": BASH},
+        {"cmd": "/bin/sh", "args": ["-ec", BASH]},
         {"cmd": "/bin/sh", "args": ["-c", f"#!/bin/bash{BASH}"]},
     ],
 )
 def test_a_script_is_written_back_as_it_was_given(keys):
     spec = {"name": "a", "type": "command", **keys}
     assert written_job(job_from_mapping(spec, now_ms=0)) == spec
+
+
+def test_a_line_that_was_stored_for_sh_is_written_back_with_its_meaning():
+    keys = {"name": "a", "type": "command", "cmd": "/bin/sh", "args": ["-c", "false; echo on"]}
+    written = written_job(job_from_mapping(keys, now_ms=0))
+    assert written["shell"] == "#!/bin/sh\nfalse; echo on"
+    assert in_strict_shell(command(written["shell"])) == ("/bin/sh", "-c", written["shell"])
+
+
+@pytest.mark.parametrize(("shell", "output"), [("dash", "on\n"), ("busybox", "")])
+def test_without_bash_a_script_is_as_strict_as_sh_can_be(tmp_path, shell, output):
+    if (program := shutil.which(shell)) is None:
+        pytest.skip(f"this machine lacks {shell}")
+    (sh := tmp_path / "sh").symlink_to(program)
+    if (
+        subprocess.run([sh, "-c", "set -o pipefail"], capture_output=True, check=False).returncode
+        == 0
+    ):
+        output = ""  # newer versions of Dash have that option
+    argv = in_strict_shell(command("false | true; echo on; false; echo never"))
+    there = [e.replace("/bin/sh", str(sh)).replace("/bin/bash", "/absent") for e in argv]
+    ran = subprocess.run(there, env={"PATH": str(tmp_path)}, capture_output=True, check=False)
+    assert (ran.returncode, ran.stdout.decode(), ran.stderr) == (1, output, b"")
 
 
 @pytest.mark.parametrize(

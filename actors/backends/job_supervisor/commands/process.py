@@ -9,7 +9,7 @@ Invariants
 1. An exit that is seen before a signal was sent takes precedence over the cause of that signal.
 2. The leader's exit is the attempt's result. The attempt finishes when all its processes are gone.
    Processes that outlive the leader get `LEFT_RUNNING_S` to finish if they hold the output pipes or
-   are in the leader's group. Then, as for any other cause, they get the kill signal and the full
+   are in the leader's session. Then, as for any other cause, they get the kill signal and the full
    grace period before SIGKILL. The leader's group gets the kill signal immediately. Any other
    process gets it when no ancestor is left to forward it, or when the leader is still running
    halfway through the grace period.
@@ -34,6 +34,7 @@ from typing import Final
 from actors.backends.fork_server.failure import Failure
 from actors.backends.job_supervisor.attempt import NEVER, Attempt
 from actors.backends.job_supervisor.commands import sandbox
+from actors.backends.job_supervisor.commands.at_work import is_at_work, names_of, without_helpers
 from actors.backends.job_supervisor.commands.cgroup import Group
 from actors.backends.job_supervisor.commands.saving import Saving, plan_for
 from actors.backends.job_supervisor.commands.spawn import Child, Plan
@@ -43,12 +44,11 @@ from actors.backends.job_supervisor.process_tree import (
     kill_all,
 )
 from actors.backends.job_supervisor.spool import left_directory
-from actors.backends.machine.proc import name_of, parent_of
+from actors.backends.machine.proc import parent_of
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.core.supervisor.stop_plan import StopRequest
 from actors.core.supervisor.supervisor_protocol import CTRL_C, ExitReason
-from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
 from actors.limits import LEFT_RUNNING_S
 
@@ -56,7 +56,6 @@ _READ_BYTES: Final = 64 * 1024
 _DRAIN_READS: Final = 64  # of a pipe after the end; a stranger may write forever
 _LOOK_S: Final = 0.01  # what was killed, or is ending by itself, is looked at again
 _WATCH_S: Final = 0.1
-_NAMED: Final = 5  # processes or files in a sentence
 
 
 def signal_number(name: str) -> int:
@@ -190,6 +189,18 @@ class Process:
         self.deliver(self._kill_signal)
         self.deliver(signal.SIGCONT)  # a stopped job could not take it
 
+    def check_memory(self, now: float) -> None:
+        """Stop a job that has lost a process at its memory limit, and may wait for it forever."""
+        attempt = self.attempt
+        if attempt.is_ending or self.group is None or not attempt.needs_all_processes:
+            return
+        if self.group.out_of_memory():
+            attempt.explanation = self._shortage()
+            self.terminate("oom", "", self._grace_s, now)
+
+    def _shortage(self) -> str:
+        return f"it needed more than its {size_text(self.attempt.launch.memory_bytes)} of memory"
+
     def deliver(self, number: int) -> None:
         """Send a signal to the process group."""
         if not self.ended:
@@ -242,25 +253,26 @@ class Process:
             return now + _LOOK_S
         if not (rest := self._of_job(rest)):
             return now + _LOOK_S
-        if now < self._leave_until and self._is_at_work(rest):
+        is_output_open = bool(self.pipes) and self.plan.sandbox is None  # bubblewrap holds it too
+        if now < self._leave_until and (is_output_open or self.shells or self._at_work(rest)):
             return self._leave_until
         had_it = self._is_group_told
         if self.attempt.cause is None and not self._told:
-            names = _names(rest)
+            names = names_of(rest)
             if not names:
                 return now + _LOOK_S
             self.attempt.note(f"the job left processes running, which were stopped: {names}")
+            self.attempt.unfinished = names_of(without_helpers(self._at_work(rest)))
         self._kill_at = min(self._kill_at, now + self._grace_s)
         orphans = {pid for pid in rest if parent_of(pid) not in rest} or rest
         self._tell([pid for pid in orphans if not (had_it and group_of(pid) == self._group)])
         # This process isn't told of the exits in an isolated job, where its process 1 reaps.
         return self._kill_at if self.plan.sandbox is None else min(self._kill_at, now + _WATCH_S)
 
-    def _is_at_work(self, rest: Sequence[int]) -> bool:
-        """Whether it is a shell, holds the job's output or is of its group, unlike a daemon."""
-        if self.plan.sandbox is not None:  # bubblewrap holds the pipes too
-            return bool(self.shells) or any(sandbox.is_at_work(pid, self.pipes) for pid in rest)
-        return bool(self.pipes or self.shells) or any(group_of(pid) == self.pid for pid in rest)
+    def _at_work(self, rest: Sequence[int]) -> list[int]:
+        if self.plan.sandbox is not None:
+            return [pid for pid in rest if sandbox.is_at_work(pid, self.pipes)]
+        return [pid for pid in rest if is_at_work(pid, self.pid, self.pipes)]
 
     def _tell(self, pids: Iterable[int]) -> None:
         """Send the kill signal to each that hasn't had it and isn't waiting for its turn."""
@@ -273,7 +285,7 @@ class Process:
                 os.kill(pid, signal.SIGCONT)
 
     def _tell_killed(self, pids: Sequence[int]) -> None:
-        if names := _names(self._of_job(pids)):
+        if names := names_of(self._of_job(pids)):
             self.attempt.note(
                 f"processes were still running after the grace period and were killed: {names}"
             )
@@ -326,12 +338,9 @@ class Process:
 
     def _why(self, code: int) -> tuple[ExitReason, str]:
         """Return the reason of the end, and a sentence where the reason alone says too little."""
-        if self.group is not None and self.group.out_of_memory():
-            memory_bytes = self.attempt.launch.memory_bytes
-            needed = f"it needed more than its {size_text(memory_bytes)} of memory"
-            if self.attempt.cause is None and code != 0:
-                return "oom", needed
-            self.attempt.lost_process(needed)
+        is_short = self.group is not None and self.group.out_of_memory()
+        if is_short and self.attempt.lost_process(self._shortage(), code):
+            return "oom", self._shortage()
         return ("exit", "") if code >= 0 else ("signal", f"ended by {_signal_name(-code)}")
 
 
@@ -340,14 +349,3 @@ def _signal_name(number: int) -> str:
         return signal.Signals(number).name
     except ValueError:  # a real-time signal but the first and the last
         return f"signal {number}"
-
-
-def _names(pids: Sequence[int]) -> str:
-    """Name the processes that are not ending by themselves just now."""
-    return _named([name for pid in pids if (name := name_of(pid))])
-
-
-def _named(names: Sequence[str]) -> str:
-    """Name the first few; what a job chose as a name may hold anything."""
-    shown = [name if name.isprintable() else ascii(name) for name in names[:_NAMED]]
-    return first_few(shown, _NAMED, len(names))

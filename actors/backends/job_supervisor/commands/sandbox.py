@@ -26,6 +26,7 @@ from typing import Final
 from actors.backends import bubblewrap
 from actors.backends.bubblewrap import Mount, View, is_below, readable
 from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.commands.at_work import holds_output
 from actors.backends.job_supervisor.commands.posix_spawn import memory_file
 from actors.backends.job_supervisor.process_tree import children_of, group_of
 from actors.backends.machine.proc import name_of, read_proc
@@ -243,11 +244,4 @@ def has_orphans(outer: int) -> bool:
 def is_at_work(pid: int, pipes: Iterable[int]) -> bool:
     """Return whether an isolated process is in its first process's group, or holds its output."""
     groups = read_proc(f"/proc/{pid}/status").partition(b"NSpgid:")[2].partition(b"\n")[0]
-    if groups.split()[-1:] == [b"2"]:
-        return True
-    for stream in (1, 2):
-        with suppress(OSError):
-            held = os.stat(f"/proc/{pid}/fd/{stream}")  # noqa: PTH116
-            if any(os.path.samestat(held, os.fstat(pipe)) for pipe in pipes):
-                return True
-    return False
+    return groups.split()[-1:] == [b"2"] or holds_output(pid, pipes)

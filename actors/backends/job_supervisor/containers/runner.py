@@ -337,10 +337,8 @@ class Containers:
             memory = attempt.launch.memory_bytes
             has = f"its {size_text(memory)} of memory" if memory else "the memory that was free"
             needed = f"it needed more than {has}"
-            if attempt.cause is None and code != 0:
+            if attempt.lost_process(needed, code):
                 reason, detail = "oom", needed
-            else:
-                attempt.lost_process(needed)
         if exit_.advice.text:
             attempt.note(exit_.advice.text)
         attempt.ended(

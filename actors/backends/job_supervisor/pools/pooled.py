@@ -148,6 +148,7 @@ class Pooled:
         if not self._has_launch and end.reason != "lost":
             attempt.note("the end of its log was left out, because its secrets couldn't be masked")
         folder = Path(attempt.directory, LEFT_FOLDER)
+        attempt.unfinished = end.unfinished
         attempt.ended(
             end.reason,
             end.detail,

@@ -69,6 +69,7 @@ class End(NamedTuple):
     has_folder_terms: bool = False
     output_error: str = ""
     skipped_caches: tuple[tuple[str, int], ...] = ()
+    unfinished: str = ""
 
     def without_state(self, launch: Launch, cause: object) -> End:
         """Add that the last save is missing. A resumable job's artifacts are part of it."""

@@ -364,7 +364,7 @@ class Attempt:
             detail = f"ended by {names.get(-process.code, f'signal {-process.code}')}"
             end |= {"reason": "signal", "signal": -process.code, "detail": detail}
         else:
-            end |= {"reason": "exit", "code": process.code}
+            end |= {"reason": "exit", "code": process.code, "unfinished": process.unfinished}
         if process.code > 0 and self._launch["python"]:
             end["detail"], end["obstacle"] = take_failure(str(self._home.output), REASONS)
         return end | self._cause

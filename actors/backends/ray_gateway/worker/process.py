@@ -16,10 +16,12 @@ from contextlib import suppress
 from functools import partial
 from typing import IO, Final
 
+from actors.backends.job_supervisor.commands.at_work import is_at_work, names_of, without_helpers
 from actors.backends.job_supervisor.commands.saving import Saving, plan_for
 from actors.backends.ray_gateway.wire import PIECE_BYTES, Launch, cancel
-from actors.backends.ray_gateway.worker.family import signal_family
+from actors.backends.ray_gateway.worker.family import Processes, signal_family
 from actors.core.supervisor.stop_plan import StopRequest
+from actors.limits import LEFT_RUNNING_S
 
 _KILL_AGAIN_S: Final = 0.05
 STREAMS: Final = (1, 2)
@@ -60,7 +62,9 @@ class Process:
         self.code: int | None = None  # negative for a signal
         self.cpu_ms = 0
         self.max_rss_bytes = 0
+        self.unfinished = ""  # names the work that was stopped after the first process's exit
         self._launch = launch
+        self._exited_at = 0.0
         self._kill_at: float | None = None
         self._saving: Saving | None = None
         self._changed = asyncio.Event()
@@ -113,6 +117,11 @@ class Process:
     async def _wait_for_all(self) -> None:
         while self._reap():
             if self.code is not None and self._kill_at is None:
+                working = self._at_work()
+                if working and time.monotonic() < self._exited_at + LEFT_RUNNING_S:
+                    await asyncio.sleep(_KILL_AGAIN_S)
+                    continue
+                self.unfinished = names_of(without_helpers(working))
                 self.stop(self._launch["kill_grace_s"])
             wait_s = None if self._kill_at is None else self._kill_at - time.monotonic()
             if wait_s is not None and wait_s <= 0:
@@ -123,6 +132,12 @@ class Process:
             self._changed.clear()
             with suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._changed.wait(), wait_s)
+
+    def _at_work(self) -> list[int]:
+        session, streams = os.getsid(0), (self._leader.stdout, self._leader.stderr)
+        pipes = [pipe.fileno() for pipe in streams if pipe is not None and not pipe.closed]
+        rest = (pid for pid in Processes().family(session) if pid not in (os.getpid(), session))
+        return [pid for pid in rest if is_at_work(pid, session, pipes)]
 
     def _take_turns(self, saving: Saving) -> float:
         """Signal the processes whose turn has come, and return the time until the next look."""
@@ -143,6 +158,7 @@ class Process:
                 return True
             self.cpu_ms += round((usage.ru_utime + usage.ru_stime) * 1000)
             if pid == self._leader.pid:
+                self._exited_at = time.monotonic()
                 self.code = self._leader.returncode = os.waitstatus_to_exitcode(status)
                 # A child's peak starts at the size of the process that has forked it.
                 if usage.ru_maxrss > resource.getrusage(resource.RUSAGE_SELF).ru_maxrss:

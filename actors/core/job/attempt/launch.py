@@ -27,6 +27,7 @@ from actors.core.job.stopping.stop_reasons import (
     cancel_text,
     split_eviction,
 )
+from actors.core.job.stopping.unfinished_work import UNFINISHED_WORK, unfinished_work
 from actors.core.job.waiting.priority import rank_of
 from actors.core.job.waiting.retry import may_retry
 from actors.core.job.work import is_costly_run, load, waits_since_ms
@@ -307,7 +308,7 @@ def output_to_file(exit_: ExitRecord | None, spec: JobSpec) -> str | bytes | Non
     This is the path of an output that is too large for a record, or the bytes of an invalid output,
     which the job's author needs to see. A failed attempt's output is deleted with its spool.
     """
-    if exit_ is None or not _is_success(exit_):
+    if exit_ is None or not _is_success(exit_) or unfinished_work(spec, exit_.unfinished):
         return None
     if exit_.output is None:
         return exit_.output_path
@@ -361,6 +362,8 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         return replace(failed, outcome="preempted", reason=SUSPENDED, exit_code=None, awaits=number)
     if reason == "input" and (call := spec.app_call) and call.first_version != call.version:
         return replace(failed, detail=misfit(call, call.version, failed.detail, of_arguments=True))
+    if _is_success(exit_) and (why := unfinished_work(spec, exit_.unfinished)):
+        return replace(failed, reason=UNFINISHED_WORK, detail=why)
     if _is_success(exit_):
         return _with_output(failed, exit_, spec, filed)
     where = (

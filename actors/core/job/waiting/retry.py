@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
+from actors.core.job.stopping.unfinished_work import UNFINISHED_WORK
 from actors.core.python.durable import REPLAY
 from actors.core.python.failures import DISCARDED_CHANGES, FATAL
 from actors.model.spec import Retry
@@ -39,6 +40,7 @@ _NEVER: Final = frozenset(
         FATAL,
         DISCARDED_CHANGES,
         CHECKPOINT_GONE,
+        UNFINISHED_WORK,
     )
 )
 

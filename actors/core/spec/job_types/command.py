@@ -62,7 +62,10 @@ _FORM: Final = {
 
 def take_process_keys(values: Values, problems: Problems) -> None:
     """Convert and check the keys that Python jobs share with commands."""
-    values["umask"] = int(values["umask"], 8) if "umask" in values else USUAL_UMASK
+    if "umask" in values:
+        values["umask"] = int(values["umask"], 8)
+    elif "app_call" not in values:  # a call by name gets its function's
+        values["umask"] = USUAL_UMASK
     if values.get("isolated") and values.get("user"):
         problems.add(("user",), WITHOUT_USER)
     take_volumes(values, problems)

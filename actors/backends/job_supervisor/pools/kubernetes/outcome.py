@@ -24,6 +24,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 from actors.backends.job_supervisor.pools.port import End
 from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.supervisor_protocol import LOST_PROCESS
 from actors.core.text.sizes import size_text
 
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
@@ -197,7 +198,7 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
         return end._replace(reason="timeout")
     if cause:
         return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
-    if ended.reason == "OOMKilled" and ended.exit_code:
+    if ended.reason == "OOMKilled" and (ended.exit_code or LOST_PROCESS not in launch.ignore):
         memory = launch.memory_bytes
         has = f"its {size_text(memory)} of memory" if memory else "the memory that it was allowed"
         return end._replace(reason="oom", detail=f"it needed more than {has}")
