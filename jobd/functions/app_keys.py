@@ -88,7 +88,12 @@ class AppKeys:
     @property
     def calls_by_name(self) -> bool:
         """Whether `submit` goes by name. It also does so inside a call by name of this app."""
-        return self.deployed or (DEPLOYED in os.environ and os.getenv(APP_VARIABLE) == self.name)
+        return self.deployed or (DEPLOYED in os.environ and self.has_this_job)
+
+    @property
+    def has_this_job(self) -> bool:
+        """Whether this process is a job of the app."""
+        return os.getenv(APP_VARIABLE) == self.name
 
     def merged(self, keys: Mapping[str, Any], given: dict[str, Any]) -> dict[str, Any]:
         """Return keys with others on top. None removes a key, and a name gets the app's prefix."""

@@ -12,13 +12,12 @@ from actors.core.python.inlined import inlined
 from actors.core.python.signatures import signature_of
 from actors.errors import AskTimeout, ConfigError, Conflict, NotFound
 from jobd.client import Client
-from jobd.functions.changed_constants import warn_of_changed_constants
+from jobd.functions.changed_constants import check_constants
 from jobd.functions.channel import Channel
 from jobd.functions.definition import Definition
 from jobd.functions.failure import ServerUnavailable
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.remote import RemoteServer
-from jobd.notices import ignoring
 
 _OF_SERVE: Final = ("idle", "yield_after", "wait", "start_timeout")
 _OF_METHODS: Final = ("threads", "call_timeout", "idempotent")
@@ -60,7 +59,7 @@ def server_spec(definition: Definition, cls: type, *, check: bool) -> dict[str, 
 
 
 def server_definition(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> Definition:
-    """Return the definition of a class with its decorator's keys. Raises TypeError."""
+    """Return the definition of a class with its keys. Raises TypeError and InvalidInput."""
     try:
         signature_of(cls).bind()
     except TypeError:
@@ -69,8 +68,7 @@ def server_definition(cls: type, loaded: LoadedModule, keys: dict[str, Any]) -> 
             "defaults, or pass them in `environment`"
         ) from None
     definition = Definition(cls, loaded, _nested(keys), None)
-    with ignoring(definition.options):
-        warn_of_changed_constants(loaded.module, definition.code)
+    check_constants(loaded.module, definition)
     return definition
 
 

@@ -3,6 +3,9 @@
 The function sees only outcomes that are the same on every replay. Any other error, such as a
 refused request, fails the attempt without an exception that the function could catch.
 
+After its return, the function waits for each child that it has neither awaited nor cancelled, as
+`result` would. A failure of such a child isn't the function's.
+
 No replay follows a cancellation or a final timeout, so the calls of that cleanup aren't recorded.
 They are ordinary jobs, which outlast its grace period.
 """
@@ -58,7 +61,8 @@ class Calls:
         self._attempt = attempt
         self._client = self.certain(lambda: blocking_client(None))
         self._page: dict[int, CallView] = {}  # the next recorded calls
-        self._unfinished: dict[int, str] = {}  # the ids of children, by call
+        self._unfinished: dict[int, CallView] = {}  # the children that it still wants, by call
+        attempt.await_children = self._await_children
 
     def submit(
         self, definition: Definition, args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -86,7 +90,7 @@ class Calls:
         )
         log_spec_warnings(made.warnings, is_job=True, about=definition.name)
         if made.job and made.state not in TERMINAL:
-            self._unfinished[made.number] = made.job
+            self._unfinished[made.number] = made
         return _Child(self, definition, made)
 
     def sleep(self, time_ms: int) -> None:
@@ -125,8 +129,17 @@ class Calls:
             (call,) = self._read(call.number, 1, _WAIT_MS - _START_MS)
         if call.state not in TERMINAL:
             self._attempt.suspend(call.number)
-        self._unfinished.pop(call.number, None)
+        self.forget(call)
         return call
+
+    def forget(self, call: CallView) -> None:
+        """Let the function end without a further wait for a child."""
+        self._unfinished.pop(call.number, None)
+
+    def _await_children(self) -> None:
+        """The latest child usually finishes last, so beginning with it saves replays."""
+        while self._unfinished and not stop.is_requested:
+            self.finished(next(reversed(self._unfinished.values())))
 
     def certain(self, request: Callable[[], T]) -> T:
         """Return the response to a request, or fail the attempt. Raises only JobFailed."""
@@ -162,7 +175,7 @@ class Calls:
             )
         while self._unfinished:  # the latest first, or queued children would start
             _, child = self._unfinished.popitem()
-            self._client.cancel(child, f"its parent, job {attempt.job_id}, was stopped")
+            self._client.cancel(child.job or "", f"its parent, job {attempt.job_id}, was stopped")
         return True
 
     def _recorded(self) -> CallView | None:
@@ -266,3 +279,4 @@ class _Child(Call[Any]):
     def cancel(self) -> None:
         if self._made.state not in TERMINAL:
             self._calls.certain(super().cancel)
+            self._calls.forget(self._made)

@@ -123,15 +123,24 @@ class JobFunction(Generic[P, R, Returned]):
 
     @property
     def _definition(self) -> Definition:
+        """The definition for a new job. Raises InvalidInput if a constant has changed."""
+        definition = self._unchecked_definition
+        from actors.core.python.inlined import inlined
+        from jobd.functions.changed_constants import check_constants
+
+        if inlined.cluster is None:  # an inline call sees the constants of this process
+            check_constants(self._current()._loaded.module, definition)
+        return definition
+
+    @property
+    def _unchecked_definition(self) -> Definition:
         loading.stop()
         from jobd.system.in_pool import check_has_cluster
 
         if self._client is None:  # before imports that a pool's Python may be too old for
             check_has_cluster(os.environ)
-        from jobd.functions.changed_constants import warn_of_changed_constants
         from jobd.functions.definition import Definition
         from jobd.functions.spec_keys import with_stored_retries
-        from jobd.notices import ignoring
 
         now = self._current()
         now._follow_stored_settings()
@@ -141,8 +150,6 @@ class JobFunction(Generic[P, R, Returned]):
                 keys[APP].as_stored(now, keys, now._options) if APP in keys else keys
             )
             now._cached = Definition(now._function, now._loaded, keys, now._client)
-        with ignoring(now._cached.options):
-            warn_of_changed_constants(now._loaded.module, now._cached.code)
         return now._cached
 
     @property
@@ -168,6 +175,17 @@ class JobFunction(Generic[P, R, Returned]):
                 return None  # its code travels with the call, as it does outside of jobs
             self._named = named.options(client=self._client)
         return self._named
+
+    @property
+    def _map_by_name(self) -> DeployedFunction[R] | None:
+        """Like `_by_name`. But the app's own jobs have the deployed code, and can group items."""
+        app = self._keys.get(APP)
+        if not (app and app.has_this_job):
+            return self._by_name
+        with suppress(TypeError):  # its options need the code to travel
+            if (named := self._by_name) and named._must_map_by_name(self._keys):
+                return named
+        return None
 
     def options(
         self, *, client: Client | AsyncClient | None = None, **keys: Unpack[CallOptions]
@@ -232,7 +250,7 @@ class JobFunction(Generic[P, R, Returned]):
         """Return an earlier call of this function by its id, even in another process."""
         if named := self._by_name:
             return named.call(job_id)
-        definition = self._definition
+        definition = self._unchecked_definition
         from actors.core.python.inlined import inlined
         from jobd.functions.call import call_of
 
@@ -267,10 +285,7 @@ class JobFunction(Generic[P, R, Returned]):
         iteration ends early, for example by Ctrl-C, the remaining jobs are cancelled. With
         `ordered=False`, the results come as they finish.
         """
-        named = None
-        with suppress(TypeError):  # its options need the code to travel
-            named = self._by_name
-        if named and named._must_map_by_name(self._keys):
+        if named := self._map_by_name:
             results = named.map(items, return_exceptions=return_exceptions, ordered=ordered)
             return cast("Generator[Any, None, None]", results)
         definition = self._definition
@@ -286,11 +301,8 @@ class JobFunction(Generic[P, R, Returned]):
         if inlined.cluster is not None:
             results = inlined.cluster.map(self, items, return_exceptions=return_exceptions)
             return cast("Generator[Any, None, None]", results)
-        from jobd.functions.app_keys import APP_VARIABLE
-        from jobd.functions.mapping import map_items, warn_of_sent_code
+        from jobd.functions.mapping import map_items
 
-        if app and app.deployed and os.getenv(APP_VARIABLE) != app.name:
-            warn_of_sent_code(app.name, definition)
         return map_items(definition, items, return_exceptions=return_exceptions, ordered=ordered)
 
 

@@ -42,7 +42,6 @@ from actors.core.python.map_progress import MAP, RANGE, REPEATS, TOTAL
 from actors.core.python.plain_json import NotJson
 from actors.errors import AskTimeout, Conflict, JobdError, NodeUnreachable, NotFound, TooLarge
 from actors.limits import MAP_WAITING_BYTES, REQUEUES
-from actors.model.notice import Notice
 from actors.model.spec import Retry
 from jobd.client import Accepted, JobDetail
 from jobd.client.endpoints import Ops
@@ -63,7 +62,7 @@ from jobd.functions.map_width import MapWidth
 from jobd.functions.progress import Progress
 from jobd.functions.results import sized_output
 from jobd.functions.spec_keys import NOT_FOR_MAPS
-from jobd.notices import ignoring, log_notice, report_once
+from jobd.notices import log_notice
 
 _FIRST_POLL_S: Final = 0.1
 _POLL_S: Final = 1.0  # at least this often, other jobs are collected and the progress is redrawn
@@ -111,15 +110,6 @@ def map_items(
     if refused := [key for key in NOT_FOR_MAPS if definition.keys().get(key) is not None]:
         raise TypeError(f"{definition.name} can't be mapped, because its spec has `{refused[0]}`")
     return _Map(definition, items, return_exceptions=return_exceptions).results(ordered=ordered)
-
-
-def warn_of_sent_code(app: str, definition: Definition) -> None:
-    """Say once that a map, unlike `submit`, bypasses the deployed version of an app."""
-    name = definition.name
-    text = f"{name}.map sends your local code, which may differ from the deployed version of {app}"
-    remedy = f'to run that version, use jobd.get_function("{app}", "{name}").map'
-    with ignoring(definition.options):
-        report_once(Notice("map_sends_local_code", text, remedy))
 
 
 class _Map:

@@ -19,12 +19,10 @@ def inline() -> Iterator[None]:
     Values are converted and failures are retried as in a job, but delays and `jobd.sleep` take no
     time. Keys that concern a job's process, such as `setup` and `around`, have no effect.
     `jobd.Call(id)` finds the block's calls, and an idempotency key holds within the block.
-    At its end, the block raises AssertionError if a durable function has abandoned a child.
     """
     outer, inlined.cluster = inlined.cluster, InlineCluster()
     try:
         with restoring_job_variables():
             yield
-        inlined.cluster.check_children()
     finally:
         inlined.cluster = outer

@@ -53,7 +53,6 @@ class InlineCall(Call[Any]):
         self.arguments = self._carried(named)
         self.failures: list[JobFailed] = []
         self._results: list[Any] = []
-        self.abandoned: list[str] = []  # the names of the children that its return would cancel
         self._thread = threading.get_ident()
         self._ended = threading.Event()  # others can get a running call by its key or its id
 
@@ -85,7 +84,6 @@ class InlineCall(Call[Any]):
                     continue
             else:
                 self._keep(result)
-                self.abandoned = sorted({*record.unfinished.values()}) if record else []
             return
 
     def _keep(self, result: Any) -> None:
@@ -100,7 +98,6 @@ class InlineCall(Call[Any]):
         if timeout_s is not None and current_record.get():
             refuse("result(timeout_s=…)", "set `total_timeout` on the child")
         self._await_end(timeout_s)
-        self._settle()
         name = f"the result of job {self.id}"
         if len(self._results) < self._spec.tasks:
             raise self.failures[-1]
@@ -147,9 +144,4 @@ class InlineCall(Call[Any]):
         """Return None, because the call has no log."""
 
     def cancel(self) -> None:
-        """Let its parent return without it. The call itself has finished."""
-        self._settle()
-
-    def _settle(self) -> None:
-        if parent := current_record.get():
-            parent.unfinished.pop(self.id, None)
+        """Do nothing, because the call has finished."""

@@ -57,8 +57,6 @@ class InlineCluster:
 
         def run() -> InlineCall:
             accepted = self._accept(call, spec, _key_scope(function, is_named=is_named))
-            if parent is not None and spec.idempotency_key is None:  # a key detaches a child
-                parent.unfinished[call._accepted.id] = function.__name__
             return call.run() if accepted is call else accepted
 
         return run() if parent is None else parent.once(function.__name__, run)
@@ -91,16 +89,6 @@ class InlineCluster:
     def call_by_name(self, named: DeployedFunction[Any], job_id: str) -> InlineCall:
         """Like `call`, for a function of `get_function`."""
         return self.call(_imported(named), job_id).read_with(named._returns)
-
-    def check_children(self) -> None:
-        """Raise AssertionError if a call has run here, but could be cancelled on a node."""
-        for call in self._calls.values():
-            if call.abandoned:
-                raise AssertionError(
-                    f"the durable function {call.function.__name__} returned without waiting for "
-                    f"{', '.join(call.abandoned)}, and a node cancels unfinished children; "
-                    "call result() or cancel() on each call"
-                )
 
     def find(self, job_id: str) -> InlineCall:
         """Return an earlier call of any function. Raises NotFound."""

@@ -25,7 +25,6 @@ class InlineRecord:
         self.job_id = job_id
         self._calls: list[tuple[str, Any]] = []
         self._made = 0
-        self.unfinished: dict[str, str] = {}  # the names of children that a node may still run
 
     def rewound(self) -> Self:
         """Begin an attempt."""
@@ -50,8 +49,7 @@ class InlineRecord:
         return _Step(self._made, "failed" if has_raised else "succeeded", text)
 
     def sleep(self, _time_ms: int) -> None:
-        """Skip a delay, and assume that the children finish in that time."""
-        self.unfinished.clear()
+        """Skip a delay."""
 
     def masked(self, text: str) -> str:
         """Return a text as it is, because the call has no secrets."""

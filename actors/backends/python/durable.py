@@ -31,6 +31,7 @@ class _Attempt:
         self.recorded = int(os.environ.pop(RECORDED_CALLS))
         self.made = 0
         self.repeated: list[str] = []
+        self.await_children: Callable[[], None] = lambda: None
         self._function = function  # its decorators call the function itself
         self._secrets = secrets
         self._caller = (os.getpid(), threading.get_ident())
@@ -94,6 +95,7 @@ def durably(function: Callable[..., Any], secrets: list[str]) -> Callable[..., A
             refuse("async def", "define it with def")
         if attempt.made < attempt.recorded:
             attempt.diverge(f"the function returned before call {attempt.made + 1} this time")
+        attempt.await_children()
         return result
 
     return run

@@ -434,16 +434,15 @@ def _with_children(view: View, job_id: str, job: Job) -> tuple[Job | Task, Child
     inputs = child_inputs.merged((of_calls, child_inputs.added_to(job)))
     if job.parent:
         job = replace(job, child_inputs=inputs)
-    if job.state != "succeeded":
-        return job, inputs
-    found = calls.abandonment_notice(view, job_id), child_inputs.mixture_notice(of_calls)
-    return _warned(job, tuple(filter(None, found))), inputs
+    if job.state == "succeeded" and (notice := child_inputs.mixture_notice(of_calls)):
+        job = _warned(job, notice)
+    return job, inputs
 
 
-def _warned(job: Job, notices: tuple[Notice, ...]) -> Job | Task:
-    """Add notices to a job's last attempt."""
+def _warned(job: Job, notice: Notice) -> Job:
+    """Add a notice to a job's last attempt."""
     *earlier, newest = job.last
-    newest = replace(newest, notices=(*newest.notices, *map(shortened, notices)))
+    newest = replace(newest, notices=(*newest.notices, shortened(notice)))
     return replace(job, last=(*earlier, newest))
 
 

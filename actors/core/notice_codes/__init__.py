@@ -32,6 +32,7 @@ SECTIONS: Final = {
 CODES: Final = frozenset(code for section in SECTIONS.values() for code in section)
 RETIRED: Final[frozenset[str]] = frozenset(
     {
+        "abandoned_children",
         "database_copied",
         "discarded_files",
         "files_left_in_worker",
@@ -39,6 +40,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "image_files_not_updated",
         "left_usual_node",
         "machine_in_script",
+        "map_sends_local_code",
         "mixed_downloads",
         "own_file_replaced",
         "unpinned",

@@ -5,10 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 CODES: Final[dict[str, str]] = {
-    "abandoned_children": (
-        "A durable function returned while some of its children were unfinished, so they were "
-        "cancelled."
-    ),
     "empty_output": (
         "A step or a run uses an output that nobody wrote. It fails, unless it ignores this code."
     ),

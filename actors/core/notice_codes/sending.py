@@ -14,10 +14,6 @@ CODES: Final[dict[str, str]] = {
     "bundler_warning": (
         "The bundler doubts a line of your JavaScript or of a package that it imports."
     ),
-    "changed_constant": (
-        "Your process has changed a constant of a function's module, but jobs read the module's "
-        "file."
-    ),
     "connection_in_env_file": (
         "An env file sets a variable such as `JOBD_URL` or `JOBD_TOKEN`. It is left out, because "
         "the job has [its own node and token](python.md#child-jobs)."
@@ -59,9 +55,6 @@ CODES: Final[dict[str, str]] = {
     "lock_not_used": (
         "Your project or script has a lock file that the job can't use, so it may get other "
         "versions."
-    ),
-    "map_sends_local_code": (
-        "`map` on a function of a deployed app runs your local code, and not the deployed version."
     ),
     "missing_output_folder": (
         "A job's script names a file in a [subfolder](files.md#output-folders-and-earlier-results) "

@@ -127,5 +127,9 @@ CODES: Final[dict[str, str]] = {
 }
 # JobD refuses a spec with one of these, unless the spec ignores the code.
 REFUSALS: Final[dict[str, str]] = {
+    "changed_constant": (
+        "Your process has changed a constant that a function reads, but its job would get the "
+        "value in the module's file."
+    ),
     "text_as_code": "A program would run the text of a template or a sweep as code.",
 }

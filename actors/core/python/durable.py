@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from typing import Final, NoReturn, Protocol
 
 from actors.limits import DURABLE_CALLS
@@ -30,6 +30,7 @@ class DurableAttempt(Hashable, Protocol):
     recorded: int
     made: int
     repeated: list[str]  # the steps and methods that it has called directly
+    await_children: Callable[[], None]  # the client library sets it at the first call
 
     def check_caller(self) -> None:
         """Raise TypeError in any thread or process but the function's own."""

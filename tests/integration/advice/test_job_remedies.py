@@ -483,12 +483,6 @@ def test_repeated_call(reader, follow):
     assert "14\n" in follow(CALL, step).text
 
 
-@pytest.mark.parametrize(("method", "seconds"), [("result()", 0), ("cancel()", 600)])
-def test_abandoned_children(reader, follow, method, seconds):
-    functions(reader, "child.submit(600)", "durable=True")
-    follow(CALL, editing(method, "(600)", f"({seconds}).{method}", "tasks.py"))
-
-
 def test_module_not_sent(reader, follow):
     functions(reader, "return helper.N", "files=['.']")
     tasks = "import helper\n" + read(reader, "tasks.py")

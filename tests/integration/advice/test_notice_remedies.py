@@ -39,8 +39,6 @@ FOLLOWED_ELSEWHERE = {
     "test_they_are_named_until_the_printed_line_has_deleted_them",
     "lost_membership": "integration/groups/test_consumers.py::"
     "test_a_longer_timeout_outlasts_a_freeze",
-    "map_sends_local_code": "unit/python/test_handles.py::"
-    "test_a_map_that_sends_the_local_code_says_so_once",
     "mixed_datasets": "unit/jobs/test_child_inputs.py::"
     "test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warning",
     "moved_tag": "integration/containers/test_image_tags.py::"

@@ -116,12 +116,27 @@ def test_an_async_function_is_refused():
 
 
 @pytest.mark.parametrize("size", [1, 2**21])
-def test_repeated_and_dropped_work_leaves_warnings(client, caplog, size):
+def test_repeated_work_leaves_warnings(client, size):
     call = w.careless.options(client=client).submit(size)
     assert len(call.result(60)) == size
     log = str(list(client.logs(call)))
     assert log.count("warning: echo()") == log.count("warning: predict()") == 1
     assert log.count("[repeated_call]") == 2
-    assert "so they were cancelled: echo" in client.get_job(call).notices[-1].text
-    assert "so they were cancelled" in caplog.text
     assert "every replay: echo(), predict();" in client.get_job(call).detail
+
+
+@pytest.mark.quick
+def test_a_job_ends_when_its_children_have(client, tmp_path):
+    call = w.announce.options(client=client).submit(str(tmp_path))
+    assert call.result(60) == "sent"
+    states = [each.state for each in client.calls(call)]
+    assert states == ["succeeded", "failed", "succeeded", "cancelled"]
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["ann", "bob"]
+    assert client.get_job(call).attempt <= 3, "a wait for each child would replay it more often"
+
+
+def test_the_total_timeout_ends_a_wait_for_a_forgotten_child(client):
+    call = w.forgetful.options(client=client, total_timeout="3s").submit()
+    assert client.wait(call, timeout_s=60).reason == "timeout"
+    (child,) = client.calls(call)
+    assert client.wait(child.job, timeout_s=60).state == "cancelled"

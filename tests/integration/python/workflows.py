@@ -79,9 +79,26 @@ def careless(size):
     echo.options(**unseen).submit(echo(1) + echo(2)).result()
     with suppress(Exception):
         jobd.get_server("absent").predict()
-    now.submit().cancel()
-    echo.submit(1)
     return "x" * size
+
+
+@jobd.job
+def mail(folder: str, to: str):
+    Path(folder, to).touch(exist_ok=False)
+
+
+@jobd.job(durable=True)
+def announce(folder: str):
+    """Wait for none of the children. One of them fails, and another is dropped."""
+    for to in ("ann", "no/body", "bob"):
+        mail.submit(folder, to)
+    stuck.submit(0).cancel()
+    return "sent"
+
+
+@jobd.job(durable=True)
+def forgetful():
+    stuck.submit(0)
 
 
 @jobd.job(durable=True)

@@ -256,19 +256,6 @@ def test_when_a_durable_function_is_suspended(records, fields, state):
     assert job_after(replace(EVICTION, awaits=1), records, durable=True, **fields).state == state
 
 
-@table(
-    {
-        "a child is still wanted": (SUCCESS, job("pending", OTHER), True),
-        "the function has cancelled it": (SUCCESS, job("running", OTHER, **CANCEL), False),
-        "it has finished": (SUCCESS, job(id_=OTHER), False),
-        "a failure explains itself": (FAILURE, job("pending", OTHER), False),
-    }
-)
-def test_when_a_durable_function_is_warned_of_abandoned_children(ending, child, is_warned):
-    ended = job_after(ending, child | call(job=OTHER), durable=True)
-    assert [each.code for each in ended.last[-1].notices] == ["abandoned_children"] * is_warned
-
-
 def test_a_durable_function_is_warned_of_mixed_datasets():
     children = {}
     for number, (id_, contents) in enumerate(((OTHER, "a"), (OTHER[:-1] + "z", "b")), 1):

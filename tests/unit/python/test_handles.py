@@ -72,6 +72,8 @@ def test_both_handles_send_the_same_call_in_both_spellings(shop):
 def test_both_handles_refuse_the_options_of_the_app(handle, options):
     with pytest.raises(TypeError, match="a call can't choose"):
         handle.options(**options).submit(**ARGUMENTS)
+    with pytest.raises(TypeError, match="a call can't choose"):
+        handle.options(**options).map([])
 
 
 @pytest.mark.slow
@@ -123,22 +125,11 @@ def test_inline_converts_a_result_as_a_cluster_does():
 
 
 @pytest.mark.slow
-def test_a_map_that_sends_the_local_code_says_so_once(shop, caplog, monkeypatch):
-    with Client(shop.url, token=shop.token) as admin, monkeypatch.context() as inside_the_app:
-        inside_the_app.setenv("JOBD_APP", "site")
-        zeros.options(client=admin).map([])
-        inside_the_app.undo()
-        zeros.options(client=shop.client).map([])
-        assert "local code" not in caplog.text
-        for options in {}, {"timeout": "1m"}:
-            zeros.options(client=admin, **options).map([])
-    assert caplog.text.count('jobd.get_function("site", "zeros").map') == 1
-    assert "[map_sends_local_code]" in caplog.text
-
+@pytest.mark.parametrize("handle", [zeros, jobd.get_function("site", "zeros")])
+def test_a_map_runs_the_deployed_version_for_any_token(shop, handle, caplog, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    caplog.clear()
     monkeypatch.setattr(jobd.Call, "result", interrupt)
     function = {"name": "f", "type": "python", "code": "deployed = 1", "function": "f"}
     body = {"bases": [function], "functions": {"zeros": {"parameters": ["count"]}}}
@@ -146,7 +137,7 @@ def test_a_map_that_sends_the_local_code_says_so_once(shop, caplog, monkeypatch)
     before = set(shop.stored("job"))
     with Client(shop.url, token=shop.token) as admin:
         with pytest.raises(KeyboardInterrupt):
-            list(jobd.get_function("site", "zeros").options(client=admin).map([1]))
+            list(handle.options(client=admin).map([1]))
         (job_id,) = set(shop.stored("job")) - before
         assert admin.get_job(job_id).spec["app_call"]["function"] == "zeros"
     assert not caplog.text

@@ -52,9 +52,7 @@ def order():
 @jobd.job(durable=True)
 def checkout(ending):
     call = extend.submit([])
-    if ending == "sleep":
-        jobd.sleep("1h")
-    elif ending:
+    if ending:
         getattr(call, ending)()
     return "ok"
 
@@ -110,12 +108,9 @@ def test_a_durable_function_repeats_no_step_and_no_child():
     assert "JOBD_ATTEMPT" not in os.environ
 
 
-def test_a_child_that_a_node_would_cancel_fails_the_test():
-    for ending in "result", "cancel", "sleep":
-        assert checkout.submit(ending).result() == "ok"
-    message = "checkout returned without waiting for extend"
-    with pytest.raises(AssertionError, match=message), jobd.testing.inline():
-        checkout.submit("")
+def test_a_durable_function_may_return_without_waiting_for_a_child():
+    with jobd.testing.inline():
+        assert [checkout.submit(each).result() for each in ("", "cancel")] == ["ok", "ok"]
 
 
 def test_a_warm_class_is_constructed_once():

@@ -110,7 +110,6 @@ ROWS = {
         {"type": "js", "module": "a.js"},
         in_python=False,
     ),
-    "changed_constant": Elsewhere(PYTHON, "unit/python/test_changed_constants.py"),
     "private_files_left_out": Elsewhere(PYTHON, "integration/python/test_django.py"),
     "connection_in_env_file": Sent(
         {"e": "JOBD_CONTEXT=far"},
@@ -140,7 +139,6 @@ ROWS = {
     ),
     "local_source_not_followed": Sent({"requirements.txt": "six @ file:///gone/six"}, PROJECT),
     "lock_not_used": Sent({PYPROJECT: ABOUT, "pdm.lock": ""}, PROJECT),
-    "map_sends_local_code": Elsewhere(PYTHON, "unit/python/test_handles.py"),
     "missing_output_folder": Sent(
         {".gitignore": "out", "out/a/w": ""},
         FOLDER | {"cmd": "date >out/a/w", "artifacts": ["out"]},

@@ -95,10 +95,8 @@ FINISHED = {
         code: with_sentence(code, lambda text: {"used_image": UsedImage("sha256:1", warning=text)})
         for code in ("moved_tag", "outdated_image", "replaced_image")
     },
-    **{  # see test_after_attempt.py
-        code: ends(notices=(Notice(code, "text", "remedy"),))
-        for code in ("abandoned_children", "mixed_datasets")
-    },
+    # see test_after_attempt.py
+    "mixed_datasets": ends(notices=(Notice("mixed_datasets", "text", "remedy"),)),
     "fresh_start": has_record(fresh_start=FreshStart(0, 2, "cloud", "pc", False)),
     "moved_environment": with_sentence(
         "moved_environment", lambda text: {"left": Leftovers(warnings=(text,))}

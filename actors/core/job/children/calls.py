@@ -32,7 +32,6 @@ from actors.model import keys
 from actors.model.call import CallRecord
 from actors.model.job import TERMINAL, Attempt, Job, Task
 from actors.model.keys import Key
-from actors.model.notice import Notice
 
 
 def record_call(
@@ -83,21 +82,6 @@ def records_options(view: View, job_id: str) -> bool:
 def children_of(view: View, job_id: str) -> list[str]:
     """Return the ids of a durable function's children."""
     return [entry.record.job for _, entry in view.scan(keys.calls_of(job_id)) if entry.record.job]
-
-
-def abandonment_notice(view: View, job_id: str) -> Notice | None:
-    """Return a notice if a function's return cancels children that it still wanted."""
-    children = (view.get(keys.job(child)) for child in children_of(view, job_id))
-    jobs = (entry.record for entry in children if entry is not None)
-    names = {job.name for job in jobs if job.state not in TERMINAL and not job.cancel_ms}
-    if not names:
-        return None
-    return Notice(
-        "abandoned_children",
-        "the function returned before these children had finished, so they were cancelled: "
-        + ", ".join(sorted(names)),
-        "call result() or cancel() on each call",
-    )
 
 
 def may_await(view: View, job_id: str, number: int) -> bool:
