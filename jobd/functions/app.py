@@ -5,7 +5,6 @@ Like `function.py`, this module is imported by jobs, so it loads the others only
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Callable, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
@@ -13,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
 from actors.core.python.app_name import APP, APP_NAME
 from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
-from jobd.functions.app_keys import APP_VARIABLE, AppKeys, member_name
+from jobd.functions.app_keys import AppKeys, member_name
 from jobd.functions.function import JobDecorator, JobFunction
 from jobd.functions.server import server
 from jobd.functions.spec_keys import name_for
@@ -135,7 +134,7 @@ class App:
         return self._deploy(by_name=self._keys.deployed, prune=prune, check=check, now=now)
 
     def _deploy(self, *, by_name: bool, **options: bool) -> list[Change]:
-        if loading.is_active or os.environ.get(APP_VARIABLE) == self.name:
+        if loading.is_active or self._keys.has_this_job:
             return []
         if inlined.cluster is not None:
             for name, cls in self._servers.items():
