@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.model.added_keys import DEFAULTS_SCHEMA, with_added_keys, without_added_keys
+from actors.model.added_keys import DEFAULTS_SCHEMA, own_codes, with_added_keys
 from actors.model.app import App
 from actors.model.broadcast import Broadcast
 from actors.model.cache import CachedResult
@@ -148,7 +148,7 @@ _SCHEMA_BYTE: Final = tuple(bytes([schema]) for schema in range(SCHEMA + 1))
 def encode(record: Any) -> bytes:
     """Return the stored bytes of a record."""
     if type(record) is JobSpec and record.added:
-        record = without_added_keys(record)
+        record = msgspec.structs.replace(record, ignore=own_codes(record))
         return _SCHEMA_BYTE[schema_of_spec(record)] + _ENCODER.encode(record)
     needs = _NEEDS.get(type(record))
     return _SCHEMA_BYTE[FLOOR if needs is None else needs(record)] + _ENCODER.encode(record)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
+from actors.model.added_keys import DEFAULTS_SCHEMA, missing_keys
 from actors.model.deploy import Deploy
 from actors.model.health import NEWEST_ARTIFACTS_SCHEMA, HealthRecord
 from actors.model.job import Job
@@ -49,5 +49,5 @@ NEEDS: Final[dict[type, Callable[[Any], int]]] = {
     SavedPlace: lambda _: PLACE_SCHEMA,
     VolumeNodes: lambda _: VOLUME_SCHEMA,
     HealthRecord: lambda health: NEWEST_ARTIFACTS_SCHEMA if health.artifacts_ms else FLOOR,
-    JobSpec: lambda spec: DEFAULTS_SCHEMA if missing_codes(spec) else schema_of_spec(spec),
+    JobSpec: lambda spec: DEFAULTS_SCHEMA if missing_keys(spec) else schema_of_spec(spec),
 }

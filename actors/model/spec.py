@@ -275,8 +275,15 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     # the codes of the notices that clients don't show
     ignore: Annotated[tuple[str, ...], UNCACHED] = ()
     workspace: Annotated[WorkspaceId | None, UNCACHED] = None
-    # those codes of `ignore` that are never stored, because `added_keys.py` has added them
+    # the keys that only preserve the earlier defaults; see `added_keys.py`
     added: Annotated[tuple[str, ...], UNCACHED] = ()
+    has_own_umask: Annotated[bool, UNCACHED] = False
+
+    @property
+    def command_line(self) -> tuple[str, ...]:
+        """The command line that the spec of a command or a container gives."""
+        own = self.backend
+        return (*self.argv, *(own.get("entrypoint") or ()), *(own.get("command") or ()))
 
     @property
     def executor(self) -> str:

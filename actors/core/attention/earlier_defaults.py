@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from actors.core.attention.item import Item
@@ -11,9 +12,11 @@ from actors.core.python.app_name import APP
 from actors.core.store.view import View
 from actors.core.text.amounts import first_few
 from actors.model import keys
+from actors.model.added_keys import DEPENDS, SHELL, UMASK, codes_in
 from actors.model.app import App
 
-_NAMED: Final = 20
+NAMED: Final = 20
+_AS_WRITTEN: Final = {SHELL: "`#!/bin/sh`", UMASK: "`umask: 077`", DEPENDS: "`depends`"}
 
 
 def template_name(subject: str) -> str:
@@ -22,8 +25,8 @@ def template_name(subject: str) -> str:
     return f"hook:{name}" if keys.kind(subject) == "hook" else name
 
 
-def added_codes(view: View, subject: str) -> tuple[str, ...]:
-    """Return the codes that the reader has added to the `ignore` of a definition or an app."""
+def added_keys(view: View, subject: str) -> tuple[str, ...]:
+    """Return the names of the keys that the reader has added to a definition or an app."""
     name = keys.last(subject)
     if keys.kind(subject) == "app":
         app = view.get(keys.app(name))
@@ -45,19 +48,26 @@ def _of_app(view: View, app: App) -> tuple[str, ...]:
     return tuple({added: None for spec in specs for added in spec.added})
 
 
-def earlier_defaults_item(added: dict[str, tuple[str, ...]]) -> Item:
-    """Return the one item for the definitions and apps that have these added codes."""
-    codes = ", ".join(sorted({code for some in added.values() for code in some}))
-    named = sorted(added)[:_NAMED]
-    listed = first_few(named, _NAMED, len(added))
+def earlier_defaults_item(added: dict[str, tuple[str, ...]], refused: Sequence[str] = ()) -> Item:
+    """Return the one item for the work with these added keys, some of which would be refused."""
+    names = {name for some in added.values() for name in some}
+    written = [text for name, text in _AS_WRITTEN.items() if name in names]
+    written += ["`ignore`"] if codes_in(names) else []
+    named = sorted(added)[:NAMED]
+    listed = first_few(named, NAMED, len(added))
     definitions = [subject for subject in named if keys.kind(subject) != "app"]
     remedies = [f"run `jobctl new-defaults {' '.join(definitions)}`"] if definitions else []
     if len(definitions) < len(named):
         remedies.append("deploy each app again")
     detail = (
-        f"this work runs as before the upgrade, with `ignore: [{codes}]`: {listed}. To let it fail "
-        f"instead of losing a result, {', and '.join(remedies)}"
+        f"this work runs as before the upgrade, with added keys ({', '.join(written)}): {listed}. "
+        f"To let it fail when a part of it fails, {', and '.join(remedies)}"
     )
+    if refused:
+        detail += (
+            f". JobD would now refuse to save {', '.join(refused)}; run `jobctl validate` on each "
+            "file to see why"
+        )
     return Item(
         "definition/defaults", "defaults", "saved before the upgrade", detail, level="warning"
     )

@@ -26,9 +26,7 @@ from actors.errors import TooLarge
 from actors.model import keys
 from actors.model.added_keys import (
     DEFAULTS_SCHEMA,
-    missing_codes,
-    with_added_keys,
-    without_added_keys,
+    pipeline_with_added_keys,
 )
 from actors.model.codec import encode
 from actors.model.origin import Origin
@@ -50,6 +48,7 @@ class PipelinePlan(NamedTuple):
 
     spec: PipelineSpec
     graph: Graph
+    written: PipelineSpec  # without the keys that preserve the earlier defaults
 
     def timeout_ms(self, run: Run) -> int:
         """Return a run's time limit: its pipeline's or its step's, whichever is shorter, or 0."""
@@ -60,9 +59,11 @@ class PipelinePlan(NamedTuple):
 _plans: OrderedDict[str, PipelinePlan] = OrderedDict()
 
 
-def define(spec: PipelineSpec, origin: Origin | None = None) -> tuple[str, tuple[Op, ...]]:
+def define(
+    spec: PipelineSpec, origin: Origin | None = None, *, keeps_defaults: bool = False
+) -> tuple[str, tuple[Op, ...]]:
     """Return a definition's digest, and the ops that store the definition. Raises TooLarge."""
-    has_new_defaults, spec = bool(missing_codes(spec)), without_added_keys(spec)
+    has_new_defaults = not keeps_defaults and bool(pipeline_with_added_keys(spec).added)
     data = _encoded(spec)
     if len(data) > limits.PIPELINE_BYTES:
         raise TooLarge(
@@ -118,10 +119,10 @@ def plan_of(view: View, digest: str) -> PipelinePlan | None:
     if head is None:
         return None
     data = content.joined(view, key)
-    spec = _DECODER.decode(zlib.decompress(data) if head.record.is_packed else data)
+    spec = written = _DECODER.decode(zlib.decompress(data) if head.record.is_packed else data)
     if head.record.schema < DEFAULTS_SCHEMA:
-        spec = with_added_keys(spec)
-    plan = _plans[digest] = PipelinePlan(spec, graph_of(spec))
+        spec = pipeline_with_added_keys(written)
+    plan = _plans[digest] = PipelinePlan(spec, graph_of(spec), written)
     if len(_plans) > _CACHED:
         _plans.popitem(last=False)
     return plan

@@ -65,6 +65,7 @@ from actors.core.upgrade.earlier import place_stored
 from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
+from actors.model.job_defaults import with_earlier_defaults
 from actors.model.notice import Notice
 from actors.model.pipeline import StepSpec
 from actors.model.run import Run, Step
@@ -417,10 +418,10 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
     spec = _read(mapping, now_ms)
     if is_group_input(spec.type, spec.backend, spec.input):  # its labels may come from an input too
         raise _Unstartable("spec", NO_GROUP)
-    if ignored := draft.plan.spec.ignore:
-        added = tuple(code for code in draft.plan.spec.added if code not in spec.ignore)
-        ignored = tuple(dict.fromkeys((*spec.ignore, *ignored)))
-        spec = msgspec.structs.replace(spec, ignore=ignored, added=added)
+    if ignored := draft.plan.written.ignore:
+        spec = msgspec.structs.replace(spec, ignore=tuple(dict.fromkeys((*spec.ignore, *ignored))))
+    if draft.plan.spec.added:
+        spec = with_earlier_defaults(spec)
     if errors := date_errors(spec, spec.input):
         raise _Unstartable("input", errors[0])
     if run.no_cache or _is_repeated(run, name):

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from actors.core.attention.earlier_defaults import added_codes
+from actors.core.attention.earlier_defaults import added_keys
 from actors.core.define.hooks import put_hook
 from actors.core.define.marks import record_owner
 from actors.core.define.pipelines import put_pipeline
@@ -101,7 +101,7 @@ def _keeps_defaults(view: View, request: DefineRequest, replaced: Iterable[str])
     """Return whether the definition gets the earlier defaults, which outlast every edit."""
     if not has_new_defaults(view):
         return True
-    return any(added_codes(view, key) for key in _namesakes(request, replaced))
+    return any(added_keys(view, key) for key in _namesakes(request, replaced))
 
 
 def _dated(txn: Txn, key: str, revision: int) -> Txn:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from actors.core import dag
-from actors.core.attention.earlier_defaults import added_codes, template_name
+from actors.core.attention.earlier_defaults import added_keys, template_name
 from actors.core.dag.definition import current_plan
 from actors.core.dag.step_files import refer_to_sets
 from actors.core.define.stored import is_defined
@@ -13,8 +13,8 @@ from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
-from actors.model.added_keys import without_added_keys
 from actors.model.codec import encode
+from actors.model.job_defaults import with_new_defaults
 
 
 def give_new_defaults(view: View, key: str, now_ms: int) -> Txn | None:
@@ -24,14 +24,14 @@ def give_new_defaults(view: View, key: str, now_ms: int) -> Txn | None:
             f"there is no {keys.kind(key)} {keys.last(key)}",
             remedy="`jobctl status` lists the definitions with earlier defaults.",
         )
-    if not added_codes(view, key):
+    if not added_keys(view, key):
         return None
     if keys.kind(key) == "pipeline":
         return _of_pipeline(view, keys.last(key), now_ms)
     place = keys.template(template_name(key))
     template = view.get(place)
     assert template is not None, "it has added keys"
-    put = (place, encode(without_added_keys(template.record)))
+    put = (place, encode(with_new_defaults(template.record)))
     return Txn((as_read(view, place),), (put,), now_ms=now_ms)
 
 
@@ -41,7 +41,7 @@ def _of_pipeline(view: View, name: str, now_ms: int) -> Txn:
     entry = view.get(key)
     assert entry is not None and plan is not None, "it has added keys"
     head = view.get(keys.definition(entry.record.definition))
-    spec = without_added_keys(plan.spec)
+    spec = plan.written
     digest, content = dag.define(spec, head.record.origin if head else None)
     files = refer_to_sets(view, keys.definition(digest), spec)
     put = (key, encode(replace(entry.record, definition=digest, updated_ms=now_ms)))

@@ -18,7 +18,6 @@ from actors.core.trigger.definition import define_trigger, remove_trigger
 from actors.core.trigger.step_webhooks import define_step_webhooks
 from actors.errors import Busy
 from actors.model import keys
-from actors.model.added_keys import with_added_keys
 from actors.model.codec import encode
 from actors.model.pipeline import Pipeline
 from actors.model.target import Target
@@ -34,8 +33,7 @@ def put_pipeline(writing: Writing, read: ReadPipeline) -> Txn:
             f"the limit of {limits.PIPELINES} pipelines has been reached",
             remedy="delete the pipelines that you no longer need",
         )
-    stored = with_added_keys(spec) if writing.keeps_defaults else spec
-    digest, content = dag.define(stored, request.origin)
+    digest, content = dag.define(spec, request.origin, keeps_defaults=writing.keeps_defaults)
     record = Pipeline(
         definition=digest,
         steps=len(spec.steps),

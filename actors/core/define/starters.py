@@ -17,7 +17,7 @@ from actors.core.store.txn import Txn, merged
 from actors.core.store.view import View
 from actors.core.trigger.definition import define_trigger
 from actors.model import keys
-from actors.model.added_keys import with_added_keys
+from actors.model.job_defaults import with_earlier_defaults
 from actors.model.recurrence import Recurrence
 from actors.model.spec import JobSpec, Trigger
 from actors.model.target import Target
@@ -37,7 +37,7 @@ class Writing(NamedTuple):
 
     def template(self, name: str, spec: JobSpec) -> Txn:
         """Return the change that stores the spec of the definition's jobs."""
-        spec = with_added_keys(spec) if self.keeps_defaults else spec
+        spec = with_earlier_defaults(spec) if self.keeps_defaults else spec
         return Txn(*put_template(self.view, name, spec))
 
 

@@ -33,7 +33,7 @@ from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, NotFound
 from actors.model import keys
-from actors.model.added_keys import missing_codes
+from actors.model.added_keys import missing_keys
 from actors.model.app import Version
 from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
@@ -209,7 +209,7 @@ def _new_version(
         )
     _check_schema(view, contents)
     code = contents.code
-    if has_new_defaults(view) and any(map(missing_codes, contents.specs)):
+    if has_new_defaults(view) and any(map(missing_keys, contents.specs)):
         code = replace(code, has_new_defaults=True)
     digest, held = hold(view, keys.app(name), "the app", msgspec.json.encode(code))
     sets = tuple(sorted({digest for spec in contents.specs for digest in spec.file_sets}))

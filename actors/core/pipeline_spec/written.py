@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from actors.core.dag.path import text_of_path
+from actors.model.added_keys import with_added_job_keys
 from actors.model.pipeline import PipelineSpec, StepSpec
 
 
@@ -37,7 +38,7 @@ def written_form(spec: PipelineSpec) -> dict[str, Any]:
         if limit.shared:
             whole["concurrency"]["shared"] = True
     for key, is_final in (("jobs", False), ("finally", True)):
-        steps = {s.name: _step(s) for s in spec.steps if s.is_final is is_final}
+        steps = {s.name: _step(s, spec) for s in spec.steps if s.is_final is is_final}
         if steps or key == "jobs":
             whole[key] = steps
     if spec.outputs:
@@ -45,8 +46,8 @@ def written_form(spec: PipelineSpec) -> dict[str, Any]:
     return whole
 
 
-def _step(step: StepSpec) -> dict[str, Any]:
-    whole: dict[str, Any] = dict(step.job)
+def _step(step: StepSpec, spec: PipelineSpec) -> dict[str, Any]:
+    whole: dict[str, Any] = with_added_job_keys(step.job) if spec.added else dict(step.job)
     if step.pipeline:
         whole["pipeline"] = step.pipeline
     if step.gate is not None:

@@ -13,9 +13,9 @@ import textwrap
 from collections.abc import Sequence
 from typing import Final
 
-from actors.core.spec.strict_shell import strict_argv
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
+from actors.model.strict_script import strict_argv
 
 _SHELL: Final = ("/bin/sh", "-c")
 AS_TYPED: Final = "#!/bin/sh"  # the first line of a script that `/bin/sh -c` runs
@@ -68,15 +68,9 @@ def written_script(argv: Sequence[str]) -> str | None:
     return script if script is None or script_in(argv) else f"{AS_TYPED}\n{script}"
 
 
-def command_line(spec: JobSpec) -> tuple[str, ...]:
-    """Return the command line that the spec of a command or a container gives."""
-    own = spec.backend
-    return (*spec.argv, *(own.get("entrypoint") or ()), *(own.get("command") or ()))
-
-
 def ignored_line_notice(spec: JobSpec) -> Notice | None:
     """Return a notice if `sh` takes a `#!` line for a comment, as in specs that 0.3.0 stored."""
-    argv = command_line(spec)
+    argv = spec.command_line
     if argv[:-1] != _SHELL or not _SHEBANG.match(argv[-1]) or script_in(argv):
         return None
     return Notice(

@@ -12,9 +12,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from actors.model.failed_line import FailedLine
+from actors.model.strict_script import is_strict
 
-_START: Final = ("/bin/sh", "-ec")
-_NAME: Final = "jobd-script"
 # The settings for Bash share the script's first line, which keeps the numbers of the lines.
 _FIND_SHELL: Final = (
     "for jobd_bash in bash /bin/bash; do command -v $jobd_bash >/dev/null && "
@@ -41,18 +40,9 @@ _PIPE_REMEDY: Final = (
 _QUOTED_CHARS: Final = 80
 
 
-def strict_argv(script: str) -> tuple[str, ...]:
-    """Return the form in which a spec stores a script that has no `#!` line."""
-    return (*_START, script, _NAME)
-
-
-def _is_strict(argv: Sequence[str]) -> bool:
-    return len(argv) == 4 and tuple(argv) == strict_argv(argv[2])
-
-
 def in_strict_shell(argv: Sequence[str], kill_signal: str = "TERM") -> tuple[str, ...]:
     """Return the command line that runs a stored one. Only a `strict_argv` changes."""
-    if not _is_strict(argv):
+    if not is_strict(argv):
         return tuple(argv)
     script, settings = argv[2], _REPORT
     if not _OWN_TRAP.search(script):  # this would change when the script's own trap runs
@@ -64,7 +54,7 @@ def in_strict_shell(argv: Sequence[str], kill_signal: str = "TERM") -> tuple[str
 
 def script_failure(argv: Sequence[str], code: int | None, line: FailedLine | None) -> str:
     """Return where and why a stored script has failed with an exit code, or "" if it is unknown."""
-    if not _is_strict(argv):
+    if not is_strict(argv):
         return ""
     script = argv[2].rstrip()
     why = _PIPE_REMEDY if code == _CLOSED_PIPE else ""

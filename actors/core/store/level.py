@@ -18,8 +18,9 @@ from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.errors import Conflict, DataDirectory
 from actors.model import keys
-from actors.model.added_keys import DEFAULTS_SCHEMA, with_added_keys
+from actors.model.added_keys import DEFAULTS_SCHEMA
 from actors.model.codec import SCHEMA, encode
+from actors.model.job_defaults import with_earlier_defaults
 from actors.model.level import FLOOR, Level
 from actors.model.node import NodeRecord
 from actors.model.spec import JobSpec
@@ -40,7 +41,7 @@ def has_new_defaults(view: View) -> bool:
 
 def as_storable(view: View, spec: JobSpec) -> JobSpec:
     """Return a new job's spec with the defaults that the whole cluster knows."""
-    return spec if has_new_defaults(view) else with_added_keys(spec)
+    return spec if has_new_defaults(view) else with_earlier_defaults(spec)
 
 
 def raise_level(view: View, voters: Iterable[str], now_ms: int) -> Txn | None:

@@ -9,7 +9,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.attention.earlier_defaults import added_codes, earlier_defaults_item
 from actors.core.attention.failures import PastFailures, is_settled_by_deletion
 from actors.core.attention.held_runs import held_runs_item
 from actors.core.attention.item import Item
@@ -24,7 +23,6 @@ from actors.core.attention.usual_waits import wait_item
 from actors.core.health.node_waits import node_wait_of
 from actors.core.health.nodes import DISK_PROBLEMS
 from actors.core.history.history_port import ListJobs
-from actors.core.store.level import has_new_defaults
 from actors.core.store.view import View, walk
 from actors.errors import Unavailable
 from actors.model import keys
@@ -36,6 +34,7 @@ from jobd.api.base.stamp import stamp_or_none
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.jobs.job_filter import JobList
 from jobd.api.overview import live_problems as live
+from jobd.api.overview.earlier_work import earlier_work_items
 from jobd.api.overview.unread_partitions import of_groups
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -94,7 +93,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in live.of_consumers(gateway, now_ms)]
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
-    items += await _of_earlier_defaults(view)
+    items += await earlier_work_items(view)
     items += [each async for each in _of_workspaces(view)]
     items += [*gates, *live.of_pools(gateway), *await live.of_pool_waits(gateway)]
     try:
@@ -222,17 +221,6 @@ async def _of_workspaces(view: View) -> AsyncIterator[Item]:
     async for _, entry in paced(walk(view, keys.WORKSPACES)):
         if item := held_runs_item(view, entry.record):
             yield item
-
-
-async def _of_earlier_defaults(view: View) -> Iterable[Item]:
-    if not has_new_defaults(view):
-        return ()
-    added: dict[str, tuple[str, ...]] = {}
-    for prefix in (keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES, keys.APPS):
-        async for key, _ in paced(walk(view, prefix)):
-            if codes := added_codes(view, key):
-                added[key] = codes
-    return [earlier_defaults_item(added)] if added else ()
 
 
 def _rank(item: Item) -> tuple[bool, bool, bool, int]:

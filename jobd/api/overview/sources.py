@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from actors.core.attention.earlier_defaults import added_codes
+from actors.core.attention.earlier_defaults import added_keys
 from actors.core.job import whole
 from actors.core.job.apps.deployed import as_named
 from actors.core.job.origin.copy import printed_labels
@@ -114,7 +114,7 @@ async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
     """Return the spec of a pipeline as text."""
     view, name = call.gateway.view, call.path("name")
     entry = find_pipeline(view, name)
-    source = "" if added_codes(view, keys.pipeline(name)) else entry.record.source
+    source = "" if added_keys(view, keys.pipeline(name)) else entry.record.source
     source = source or await _yaml(pipeline_detail(view, name, entry).spec)
     return Reply(Source(source, entry.revision))
 

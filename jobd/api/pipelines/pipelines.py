@@ -13,6 +13,7 @@ from actors.core import dag
 from actors.core.alert.announce import destinations
 from actors.core.attention.runs_on import runs_on
 from actors.core.dag import narrow
+from actors.core.dag.definition import current_plan
 from actors.core.dag.limit import sharing_warning
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.define.request import DefineRequest
@@ -157,14 +158,13 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
     await _check_pools(call, read.spec)
     view, spec = call.gateway.view, written_form(read.spec)
     _check_names(view, read)
-    entry = view.get(keys.pipeline(read.spec.name))
-    stored = None if entry is None else pipeline_detail(view, read.spec.name, entry).spec
+    stored = current_plan(view, read.spec.name)
     return Reply(
         PipelineRead(
             spec=spec,
             steps=len(read.spec.steps),
             warnings=places_of(await pipeline_warnings(view, read)),
-            differs=spec != stored,
+            differs=stored is None or spec != written_form(stored.written),
             graph=[
                 GraphStep(name, node.kind, sorted(node.waits_for), node.spec.is_final)
                 for name, node in graph.nodes.items()

@@ -6,14 +6,19 @@ import pytest
 import yaml
 from msgspec.structs import replace
 
-from actors.core.attention.earlier_defaults import added_codes, earlier_defaults_item
+from actors.core import dag
+from actors.core.attention.earlier_defaults import added_keys, earlier_defaults_item
 from actors.core.job.apps.deployed import find_function
 from actors.core.pipeline_spec import pipeline_from_mapping
+from actors.core.spec import job_from_mapping
+from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.added_keys import DEFAULTS_SCHEMA, missing_codes
+from actors.model.added_keys import DEFAULTS_SCHEMA, codes_in, pipeline_with_added_keys
 from actors.model.app import AppCall
 from actors.model.codec import decode, encode
+from actors.model.job_defaults import with_earlier_defaults, with_new_defaults
 from actors.model.job_files import Artifacts, FileSource
+from actors.model.pipeline import Pipeline, PipelineSpec, StepSpec
 from actors.model.spec import JobSpec
 from tests.support.tables import table
 from tests.unit.cli.conftest import jobctl, served
@@ -23,7 +28,10 @@ from tests.unit.rules.work import set_level, settle
 
 __all__ = ["jobctl", "served"]
 
-BEFORE, OPTIONAL = DEFAULTS_SCHEMA - 1, ["unmatched_artifacts"]
+BEFORE = DEFAULTS_SCHEMA - 1
+OF_COMMANDS = ("process_out_of_memory", "truncated_output", "unfinished_work")
+OF_CALLS = ("process_out_of_memory", "unfinished_work")
+OPTIONAL = [*OF_COMMANDS, "unmatched_artifacts"]
 JOB = {"type": "command", "cmd": "true", "artifacts": ["out"]}
 DEFINITIONS = {
     "trigger": JOB | {"trigger": "manual"},
@@ -71,24 +79,114 @@ CALL = {"type": "python", "backend": {"function": "f"}, "files": (FileSource(set
 @pytest.mark.parametrize(
     ("fields", "added"),
     [
-        ({}, ()),
-        ({"artifacts": Artifacts(("out",))}, ("unmatched_artifacts",)),
-        ({"artifacts": Artifacts(("out",)), "ignore": ("unmatched_artifacts",)}, ()),
-        (CALL, ("discarded_changes",)),
-        (CALL | {"files": (), "artifacts": Artifacts(("a",))}, ("unmatched_artifacts",)),
-        (CALL | {"backend": {}}, ()),
+        ({}, (*OF_COMMANDS, "umask")),
+        ({"umask": 0o027, "has_own_umask": True, "ignore": OF_COMMANDS}, ()),
+        ({"argv": ("/bin/sh", "-c", "a | b")}, (*OF_COMMANDS, "umask", "shell")),
+        ({"argv": ("/bin/sh", "-c", "#!/bin/sh\na | b")}, (*OF_COMMANDS, "umask")),
+        ({"artifacts": Artifacts(("out",))}, (*OPTIONAL, "umask")),
+        (CALL, ("discarded_changes", *OF_CALLS, "umask")),
+        (CALL | {"files": ()}, (*OF_CALLS, "umask")),
+        (CALL | {"backend": {}}, (*OF_COMMANDS, "umask")),
         (CALL | {"type": "js"}, ()),
+        ({"type": "js", "input_schema": {}}, ("malformed_date",)),
+        ({"type": "container"}, OF_COMMANDS[:2]),
     ],
 )
-def test_only_work_that_a_new_default_could_fail_gets_keys(fields, added):
+def test_only_work_that_a_new_default_could_change_gets_keys(fields, added):
     spec = JobSpec(**{"name": "n", "type": "command"} | fields)
     stored = encode(spec)
     assert (stored[0] == DEFAULTS_SCHEMA) == bool(added)
     assert decode("spec", stored) == spec
 
     earlier = decode("spec", bytes([BEFORE]) + stored[1:])
-    assert earlier == replace(spec, ignore=(*spec.ignore, *added), added=added)
-    assert encode(earlier)[0] <= BEFORE and encode(earlier)[1:] == stored[1:]
+    assert earlier == replace(spec, ignore=(*spec.ignore, *codes_in(added)), added=added)
+    assert encode(earlier)[0] <= BEFORE and decode("spec", encode(earlier)) == earlier
+    assert encode(replace(spec, added=added)) == encode(earlier), "0.9.0 must still warn"
+
+
+@pytest.mark.parametrize(
+    ("written", "line", "umask"),
+    [
+        ({"shell": "a | b"}, ("/bin/sh", "-c", "a | b"), 0o077),
+        ({"shell": "a | b", "umask": "022"}, ("/bin/sh", "-c", "a | b"), 0o022),
+        ({"cmd": "/bin/sh", "args": ["-c", "a"], "umask": "077"}, ("/bin/sh", "-c", "a"), 0o077),
+        ({"shell": "#!/bin/sh\na"}, ("/bin/sh", "-c", "#!/bin/sh\na"), 0o077),
+        ({"type": "container", "image": "a", "command": "a"}, ("/bin/sh", "-c", "a"), 0o077),
+    ],
+)
+def test_new_defaults_take_away_only_the_keys_that_nobody_chose(written, line, umask):
+    new = job_from_mapping({"name": "n"} | written, now_ms=0)
+    earlier = decode("spec", encode(with_earlier_defaults(new)))
+    assert (earlier.command_line, earlier.umask) == (line, umask)
+    assert with_earlier_defaults(earlier) == earlier
+    assert with_new_defaults(earlier) == new
+
+
+@pytest.mark.parametrize(
+    ("fields", "added"),
+    [
+        ({"umask": 0o022}, ("shell",)),
+        ({"source": "shell: a\numask: '077'"}, ("shell",)),
+        ({"source": "cmd: /bin/sh\nargs: [-c, a]"}, ("umask",)),
+    ],
+)
+def test_a_choice_that_a_release_has_stored_outlasts_new_defaults(fields, added):
+    spec = JobSpec(name="n", type="command", argv=("/bin/sh", "-c", "a"), **fields)
+    earlier = decode("spec", bytes([BEFORE]) + encode(spec)[1:])
+    assert earlier.added == (*OF_COMMANDS, *added)
+
+
+@pytest.mark.parametrize("kind", ["trigger", "pipeline"])
+def test_a_saved_script_keeps_its_shell_and_its_umask(served, jobctl, kind):
+    def started():
+        jobctl("start", "n", code=0)
+        spec = served.api("GET", f"/jobs/{newest_job(served)}").json["spec"]
+        return spec["argv"][1:3], spec.get("umask")
+
+    job = {"type": "command", "cmd": None, "shell": "a | b"}
+    edits = {"jobs": {"a": job}} if kind == "pipeline" else job
+    set_level(served, BEFORE)
+    save(served, kind, **edits)
+    set_level(served, DEFAULTS_SCHEMA)
+    assert save(served, kind, **edits)["result"] == "unchanged"
+    assert started() == (["-c", "a | b"], 0o077)
+    text = yaml.safe_load(served.api("GET", f"/{kind}s/n/source").json["source"])
+    shown = text["jobs"]["a"] if kind == "pipeline" else text
+    assert (shown["shell"], shown["umask"]) == ("#!/bin/sh\na | b", "077")
+    jobctl("new-defaults", "n", code=0)
+    assert started() == (["-ec", "a | b"], None)
+
+
+def test_a_saved_pipeline_goes_on_after_a_skipped_step(served, jobctl):
+    def state_of_b():
+        jobctl("start", "n", code=0)
+        served.do(settle, served.node)
+        run = served.api("GET", "/runs").json["items"][0]["id"]
+        steps = served.api("GET", f"/runs/{run}").json["graph"]
+        return next(step["state"] for step in steps if step["name"] == "b")
+
+    jobs = {"a": JOB | {"if": "run.id == 'other'"}, "b": JOB | {"needs": ["a"]}}
+    set_level(served, BEFORE)
+    save(served, "pipeline", jobs=jobs)
+    set_level(served, DEFAULTS_SCHEMA)
+    assert save(served, "pipeline", jobs=jobs)["result"] == "unchanged"
+    assert state_of_b() == "running"
+    assert "a.skipped" in served.api("GET", "/pipelines/n/source").json["source"]
+    jobctl("new-defaults", "n", code=0)
+    assert state_of_b() == "omitted"
+
+
+def test_status_names_the_work_that_would_now_be_refused(served):
+    set_level(served, BEFORE)
+    save(served, "pipeline")
+    step = StepSpec(name="a", job={"type": "command", "cmd": "ssh", "args": ["pc", "${inputs.a}"]})
+    spec = PipelineSpec(name="old", steps=(step,), inputs={"properties": {"a": {}}})
+    digest, ops = dag.define(spec, keeps_defaults=True)
+    head = (keys.pipeline("old"), encode(Pipeline(definition=digest, steps=1, updated_ms=0)))
+    served.do(served.node.commit, Txn((), (*ops, head)))
+    set_level(served, DEFAULTS_SCHEMA)
+    (detail,) = listed(served)
+    assert "pipeline/n, pipeline/old." in detail and "refuse to save pipeline/old;" in detail
 
 
 def test_a_job_keeps_its_defaults_in_its_text_its_retry_and_the_history(served, jobctl):
@@ -150,7 +248,8 @@ def test_a_definition_keeps_its_defaults_when_its_kind_changes(served):
 @pytest.mark.parametrize("kind", ["trigger", "pipeline"])
 def test_new_work_and_work_with_its_own_key_get_no_keys(served, kind):
     set_level(served, BEFORE)
-    save(served, kind, ignore=OPTIONAL)
+    own = JOB | {"umask": "022"}
+    save(served, kind, ignore=OPTIONAL, **({"jobs": {"a": own}} if kind == "pipeline" else own))
     set_level(served, DEFAULTS_SCHEMA)
     assert listed(served) == []
     save(served, kind)
@@ -177,10 +276,11 @@ def test_a_missing_definition_is_named(served, jobctl):
 def test_an_app_keeps_its_defaults_until_it_is_deployed_again():
     def ignored():
         called = find_function(shop.state, AppCall("shop", "mail")).template.ignore
-        assert called == added_codes(shop.state, "app/shop")
-        assert called == shop.get(keys.template("shop-own")).ignore
-        assert added_codes(shop.state, "schedule/shop-own") == ()  # the app stands for it
-        return list(called)
+        own = shop.get(keys.template("shop-own")).ignore
+        assert set(called) <= set(own) == set(codes_in(added_keys(shop.state, "app/shop")))
+        assert bool(called) == bool(own)
+        assert added_keys(shop.state, "schedule/shop-own") == ()  # the app stands for it
+        return list(own)
 
     own = JOB | {"name": "shop-own", "trigger": schedule("")["trigger"]}
     shop, version = Shop(), {"functions": {"mail": {"artifacts": ["out"]}}, "definitions": [own]}
@@ -197,22 +297,33 @@ def test_an_app_keeps_its_defaults_until_it_is_deployed_again():
 def test_the_item_names_the_first_twenty_with_the_remedy_for_each_kind():
     codes = ("discarded_changes",)
     of_app = earlier_defaults_item({"app/a": codes}).detail
-    assert of_app.endswith("instead of losing a result, deploy each app again")
+    assert of_app.endswith("when a part of it fails, deploy each app again")
     many = earlier_defaults_item({f"trigger/{n:02}": codes for n in range(21)}).detail
     assert "trigger/19 and 1 more." in many and many.endswith(" trigger/19`")
 
 
+JS = {"type": "js", "code": "export function run() {}"}
 SCRIPT = {"type": "python", "code": "def run(): pass"}
 
 
 @table(
     {
-        "a function": (SCRIPT | {"function": "run"}, ("discarded_changes",)),
-        "a script": (SCRIPT, ()),
-        "a command with artifacts": (JOB, ("unmatched_artifacts",)),
-        "optional artifacts": (JOB | {"ignore": OPTIONAL}, ()),
+        "a function": (SCRIPT | {"function": "run"}, ("discarded_changes", *OF_CALLS, "umask")),
+        "a script": (SCRIPT, (*OF_COMMANDS, "umask")),
+        "a command with artifacts": (JOB, (*OPTIONAL, "umask")),
+        "keys of its own": (JOB | {"ignore": OPTIONAL, "umask": "022"}, ()),
+        "a container's script": (
+            {"type": "container", "image": "a", "command": "ls"},
+            (*OF_COMMANDS[:2], "shell"),
+        ),
+        "a template": (JS | {"input": "${run.id}"}, ("empty_output", "missing_value")),
+        "a condition": (
+            JS | {"if": "run.id == 'a'"},
+            ("empty_output", "mismatched_types", "missing_value"),
+        ),
+        "nothing new": (JS, ()),
     }
 )
-def test_a_pipeline_gets_only_the_keys_that_its_steps_need(step, codes):
+def test_a_pipeline_gets_only_the_keys_that_its_steps_need(step, added):
     pipeline = pipeline_from_mapping({"name": "p", "jobs": {"a": step}}, now_ms=0)
-    assert missing_codes(pipeline.spec) == codes
+    assert pipeline_with_added_keys(pipeline.spec).added == tuple(sorted(added))

@@ -126,7 +126,7 @@ def test_the_request_of_a_released_client_takes_effect_at_once(shop):
 
 def test_a_function_that_an_older_node_cannot_read_is_refused(shop, monkeypatch):
     """As a later release would have it: `reuse` is a new key."""
-    monkeypatch.setitem(codec._NEEDS, JobSpec, lambda spec: FLOOR + ("reuse" in spec.backend))
+    monkeypatch.setattr(codec, "schema_of_spec", lambda spec: FLOOR + ("reuse" in spec.backend))
     shop.set_level(FLOOR)
     older = msgspec.structs.replace(shop.get(keys.node(PC)), level=FLOOR)
     shop.commit(Txn((), ((keys.node(PC), encode(older)),)))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from actors.model.added_keys import with_added_keys
 from actors.model.codec import decode, encode
 from actors.model.gpu import GpuGrant, GpuRequest
 from actors.model.job import Attempt
@@ -22,7 +23,7 @@ def test_only_what_names_a_gpu_needs_a_node_that_knows_them() -> None:
 
 
 def test_records_from_before_are_read() -> None:
-    for kind, record, new in (("spec", SPEC, 2), ("attempt", ATTEMPT, 1)):
+    for kind, record, new in (("spec", with_added_keys(SPEC), 2), ("attempt", ATTEMPT, 1)):
         fields = msgspec.msgpack.decode(encode(record)[1:])
         assert decode(kind, b"\1" + msgspec.msgpack.encode(fields[:-new])) == record
 

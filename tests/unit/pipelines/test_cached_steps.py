@@ -7,6 +7,7 @@ import msgspec
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import decode, encode
+from actors.model.job_defaults import with_earlier_defaults
 from actors.model.level import FLOOR, Level
 from actors.model.node import NodeRecord
 from actors.model.pipeline import Definition
@@ -34,7 +35,7 @@ def test_records_from_before_the_cache_are_read_whole():
     head = given.state.get(keys.definition(given.run.definition)).record
     head = Definition(*msgspec.structs.astuple(head)[:4])
     for kind, record, added in (
-        ("spec", given.spec_of("a"), "cache"),
+        ("spec", with_earlier_defaults(given.spec_of("a")), "cache"),
         ("run", msgspec.structs.replace(given.run, date=""), "no_cache"),
         ("definition", head, "needs_schema_6"),
     ):

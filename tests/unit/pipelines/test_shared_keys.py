@@ -85,6 +85,6 @@ def test_sharing_needs_a_key(served):
 def test_only_sharing_changes_the_stored_form():
     def digest_of(**limit):
         spec = pipeline_from_mapping(pipeline("a", **limit), now_ms=0).spec
-        return dag.define(spec)[0]
+        return dag.define(spec, keeps_defaults=True)[0]
 
     assert digest_of() == DIGEST_IN_0_3_0 != digest_of(shared=True)

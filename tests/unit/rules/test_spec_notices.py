@@ -621,7 +621,8 @@ def test_ignore_is_no_setting_that_a_later_spec_could_drop(clients):
 
 def test_a_pipeline_keeps_its_digest():
     plain = pipeline_from_mapping(pipeline(notify=True), now_ms=0).spec
-    assert dag.define(plain)[0] == "a54c0fbb47c51daa9964b45999347b47"  # as 0.7.0 computes it
+    digest, _ = dag.define(plain, keeps_defaults=True)
+    assert digest == "a54c0fbb47c51daa9964b45999347b47"  # as 0.7.0 computes it
 
 
 @pytest.mark.parametrize(("share", "codes"), [(0.5, []), (0.9, ["unshared_worker"])])

@@ -14,7 +14,6 @@ from actors.core.registration import _fingerprint
 from actors.core.spec import job_from_mapping
 from actors.core.spec.registration import RegistrationSpec
 from actors.core.store.state import State
-from actors.model.added_keys import with_added_keys
 from actors.model.spec import KILL_GRACE_MS
 
 COMMAND = {"type": "command", "cmd": "true"}
@@ -56,7 +55,7 @@ def as_job(job):
 def as_step(job):
     """Return the digest of a definition with this step, and earlier defaults."""
     written = {"name": "p", "jobs": {"other": COMMAND, "a": job}}
-    digest, _ = dag.define(with_added_keys(pipeline_from_mapping(written, now_ms=0).spec))
+    digest, _ = dag.define(pipeline_from_mapping(written, now_ms=0).spec, keeps_defaults=True)
     return digest
 
 
@@ -65,9 +64,9 @@ def as_step(job):
     [
         (lambda job: key_of(parts_of(State(), as_job(job))), "d367654fc7d0bebc"),
         (
-            # Only JavaScript jobs register, and they have no checkpoint to change their grace.
+            # Only JavaScript jobs register, and they have neither a checkpoint nor a umask.
             lambda job: _fingerprint(
-                replace(as_job(job), kill_grace_ms=KILL_GRACE_MS),
+                replace(as_job(job), kill_grace_ms=KILL_GRACE_MS, has_own_umask=False),
                 RegistrationSpec("j", "f"),
                 "admin",
             ),

@@ -7,8 +7,8 @@ import pytest
 from actors.core import dag
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.spec import job_from_mapping
-from actors.model.added_keys import with_added_keys
 from actors.model.codec import SCHEMA, encode
+from actors.model.job_defaults import with_earlier_defaults
 from actors.model.key_facts import declared_keys
 from actors.model.level import FLOOR
 from actors.model.spec import JobSpec
@@ -32,5 +32,5 @@ def test_every_appended_field_has_an_empty_default_which_fingerprints_leave_out(
 def test_a_key_needs_the_same_schema_in_a_job_and_in_a_step(keys, schema):
     job = job_from_mapping({"name": "a"} | CONTAINER | keys, now_ms=0)
     pipeline = pipeline_from_mapping({"name": "p", "jobs": {"a": CONTAINER | keys}}, now_ms=0).spec
-    _, ((_, head), *_) = dag.define(with_added_keys(pipeline))
-    assert (encode(with_added_keys(job))[0], head[0]) == (schema, schema)
+    _, ((_, head), *_) = dag.define(pipeline, keeps_defaults=True)
+    assert (encode(with_earlier_defaults(job))[0], head[0]) == (schema, schema)

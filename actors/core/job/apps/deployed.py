@@ -37,11 +37,11 @@ from actors.core.store.view import Entry, View
 from actors.core.text.spelling import did_you_mean
 from actors.errors import InvalidInput, NotFound
 from actors.model import keys
-from actors.model.added_keys import with_added_keys
 from actors.model.app import App, AppCall, AppCode, Function, Version
 from actors.model.deploy import Check as VersionCheck
 from actors.model.deploy import Deploy
 from actors.model.job import Job
+from actors.model.job_defaults import with_earlier_defaults
 from actors.model.spec import JobSpec
 
 _T = TypeVar("_T")
@@ -108,7 +108,7 @@ def read_spec(code: AppCode, function: str, index: int, *, is_stored: bool) -> J
         spec = template_from_mapping(written, is_stored=is_stored)
     else:
         spec = job_from_mapping(written, now_ms=0, is_stored=is_stored)
-    return with_added_keys(spec) if is_stored and not code.has_new_defaults else spec
+    return with_earlier_defaults(spec) if is_stored and not code.has_new_defaults else spec
 
 
 def find_function(view: View, call: AppCall) -> Deployed:

@@ -37,7 +37,7 @@ from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
-from actors.core.spec.shebang import command_line, ignored_line_notice
+from actors.core.spec.shebang import ignored_line_notice
 from actors.core.spec.strict_shell import script_failure
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -367,9 +367,7 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
     if _is_success(exit_):
         return _with_output(failed, exit_, spec, filed)
     where = (
-        script_failure(command_line(spec), exit_.code, exit_.failed_line)
-        if reason == "exit"
-        else ""
+        script_failure(spec.command_line, exit_.code, exit_.failed_line) if reason == "exit" else ""
     )
     return replace(failed, detail="; ".join(filter(None, (where, failed.detail))))
 

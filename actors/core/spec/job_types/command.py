@@ -63,7 +63,7 @@ _FORM: Final = {
 def take_process_keys(values: Values, problems: Problems) -> None:
     """Convert and check the keys that Python jobs share with commands."""
     if "umask" in values:
-        values["umask"] = int(values["umask"], 8)
+        values |= {"umask": int(values["umask"], 8), "has_own_umask": True}
     elif "app_call" not in values:  # a call by name gets its function's
         values["umask"] = USUAL_UMASK
     if values.get("isolated") and values.get("user"):

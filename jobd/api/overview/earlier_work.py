@@ -1,0 +1,65 @@
+"""Find the saved work that has the earlier defaults, and that which `validate` would now refuse."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import partial
+
+from actors import limits
+from actors.core.attention.earlier_defaults import (
+    NAMED,
+    added_keys,
+    earlier_defaults_item,
+    template_name,
+)
+from actors.core.attention.item import Item
+from actors.core.dag.definition import current_plan
+from actors.core.pipeline_spec import pipeline_from_mapping, written_form
+from actors.core.spec import job_from_mapping
+from actors.core.store.level import has_new_defaults
+from actors.core.store.view import View, walk
+from actors.errors import Busy, InvalidSpec, TooLarge
+from actors.model import keys
+from actors.model.job_defaults import with_new_defaults
+from actors.model.spec import JobSpec
+from jobd.api.base.pacing import paced
+from jobd.api.base.reading import read_text
+from jobd.api.jobs.written_job import written_job
+
+
+async def earlier_work_items(view: View) -> Iterable[Item]:
+    """Return the one item about such work, if there is any."""
+    if not has_new_defaults(view):
+        return ()
+    added: dict[str, tuple[str, ...]] = {}
+    for prefix in (keys.SCHEDULES, keys.TRIGGERS, keys.HOOKS, keys.PIPELINES, keys.APPS):
+        async for key, _ in paced(walk(view, prefix)):
+            if names := added_keys(view, key):
+                added[key] = names
+    refused = [key for key in sorted(added)[:NAMED] if await _is_refused(view, key)]
+    return [earlier_defaults_item(added, refused)] if added else ()
+
+
+async def _is_refused(view: View, key: str) -> bool:
+    with suppress(Busy):  # the next request checks again
+        if keys.kind(key) == "pipeline" and (plan := current_plan(view, keys.last(key))):
+            read = partial(pipeline_from_mapping, written_form(plan.written), now_ms=0)
+            return await read_text(partial(_fails, read), limits.PIPELINE_BYTES)
+        if keys.kind(key) != "app" and (entry := view.get(keys.template(template_name(key)))):
+            return await read_text(partial(_has_new_problem, entry.record), limits.SPEC_BYTES)
+    return False
+
+
+def _has_new_problem(template: JobSpec) -> bool:
+    """Return whether only a newer check refuses a job. A template may lack its input."""
+    read = partial(job_from_mapping, written_job(with_new_defaults(template)), now_ms=0)
+    return _fails(read) and not _fails(partial(read, is_stored=True))
+
+
+def _fails(read: Callable[[], object]) -> bool:
+    try:
+        read()
+    except (InvalidSpec, TooLarge):
+        return True
+    return False
