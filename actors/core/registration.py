@@ -110,6 +110,8 @@ def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) ->
     files = [_hashed(asdict(source), up_to="sha256") for source in template.files]
     parts = {"trigger": trigger, "placement": placement, "artifacts": artifacts, "files": files}
     checkpoint = template.checkpoint and _hashed(asdict(template.checkpoint), up_to="wait_ms")
+    if (cache := template.cache) is not None:  # `date` counts as set if it is false
+        parts["cache"] = _hashed(asdict(cache) | {"date": not cache.date}, up_to="refresh")
     spec = _hashed(asdict(template) | parts | {"checkpoint": checkpoint}, up_to="source")
     events = wanted.events and _hashed(asdict(wanted.events), up_to="where")
     options = wanted._asdict() | {"job": "", "events": events}

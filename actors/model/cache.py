@@ -10,15 +10,20 @@ from actors.model.call import ChildInputs
 from actors.model.job import Output
 from actors.model.job_files import ArtifactRecord
 
+UNDATED_SCHEMA: Final = 13  # of a spec with `date: false`
 CACHED: Final = "cached"  # the reason of a job or step that took its result from the cache
 
 
 class Cache(msgspec.Struct, frozen=True, array_like=True):
-    """How long a job's result may be reused. With `refresh`, the job runs and replaces it."""
+    """How long a job's result may be reused. With `refresh`, the job runs and replaces it.
+
+    With `date`, the date of scheduled work is a part of the key.
+    """
 
     ttl_ms: int
     version: str = ""
     refresh: bool = False
+    date: bool = True
 
 
 class CachedResult(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from actors.model.added_keys import DEFAULTS_SCHEMA, missing_keys
+from actors.model.cache import UNDATED_SCHEMA
 from actors.model.deploy import Deploy
 from actors.model.health import NEWEST_ARTIFACTS_SCHEMA, HealthRecord
 from actors.model.job import Job
@@ -22,6 +23,8 @@ def schema_of_spec(spec: JobSpec) -> int:
     """Return the schema that a spec's keys need, whichever defaults it has."""
     if spec.workspace is not None and spec.type == "container":
         return CONTAINER_SCHEMA
+    if spec.cache is not None and not spec.cache.date:
+        return UNDATED_SCHEMA
     return CHANGES_SCHEMA if spec.artifacts and spec.artifacts.changes else FLOOR
 
 
@@ -31,6 +34,9 @@ def schema_of_pipeline(spec: PipelineSpec) -> int:
     A step is stored as it was written, and the node that starts it parses it. So a key counts as
     soon as it is named, even if its value is the default or a template.
     """
+    caches = (step.job.get("cache") for step in spec.steps)
+    if any(isinstance(each, dict) and "date" in each for each in caches):
+        return UNDATED_SCHEMA
     written = (step.job.get("artifacts") for step in spec.steps)
     names_changes = any(isinstance(each, dict) and "changes" in each for each in written)
     return CHANGES_SCHEMA if names_changes else FLOOR

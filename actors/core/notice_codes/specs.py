@@ -113,9 +113,6 @@ CODES: Final[dict[str, str]] = {
     "unshared_limit": (
         "Two pipelines have the same concurrency key, but don't share one limit for it."
     ),
-    "untracked_cache_input": (
-        "A cached job seems to read a file of its node. The cache can't notice that file's changes."
-    ),
     "unusable_provider": (
         "An identity provider has a rule that this release rejects, or the node lacks the "
         "packages for single sign-on."
@@ -132,4 +129,8 @@ REFUSALS: Final[dict[str, str]] = {
         "value in the module's file."
     ),
     "text_as_code": "A program would run the text of a template or a sweep as code.",
+    "untracked_cache_input": (
+        "A cached command without a `version` names a path of its node, whose changes the cache "
+        "can't notice."
+    ),
 }

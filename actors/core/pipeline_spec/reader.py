@@ -41,6 +41,7 @@ from actors.core.pipeline_spec.step_triggers import StepTriggers, foreign_keys
 from actors.core.pipeline_spec.unfilled import unfilled_problems, without_holes
 from actors.core.pipeline_spec.unsatisfiable import constant_comparisons, missing_input
 from actors.core.pipeline_spec.wrong_values import wrong_values
+from actors.core.spec.cache import UNTRACKED
 from actors.core.spec.date_formats import MALFORMED_DATE
 from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
@@ -388,8 +389,9 @@ class _Reader:
         if step.trigger or any(foreign_keys(step)):
             known.pop("trigger")
         with_codes = known
-        if MALFORMED_DATE in ignored_codes(self._obj) and type(known.get("ignore", [])) is list:
-            with_codes = known | {"ignore": [*known.get("ignore", ()), MALFORMED_DATE]}
+        lifted = [code for code in ignored_codes(self._obj) if code in (MALFORMED_DATE, UNTRACKED)]
+        if lifted and type(known.get("ignore", [])) is list:
+            with_codes = known | {"ignore": [*known.get("ignore", ()), *lifted]}
         self._problems.take(unfilled_problems(with_codes, self._now_ms), path)
         for check in (job_warnings, _relative_volumes, unfilled_in_step):
             self._warn(path, check(known))

@@ -6,17 +6,15 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from actors.core.spec.ignored_codes import ignored_codes
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.kinds import BOOLEAN, Field, Kind, duration, either, integer, record, text
 from actors.core.spec.problems import Path, Problems
+from actors.core.spec.untracked_paths import untracked_path
 from actors.model.cache import Cache
 from actors.model.notice import Notice
 
-# An absolute path, unless it belongs to the system. The group is the path.
-_NODE_PATH: Final = re.compile(
-    r"""(?:^|[\s"'=<>])"""
-    r"((?:(?:~|\$\{?HOME\}?)/\.?|/(?!(?:s?bin|dev|usr(?!/local/))/))\w[\w./-]{0,200})"
-)
+UNTRACKED: Final = "untracked_cache_input"
 _PINNED_IMAGE: Final = re.compile(r"(?:^|@)sha256:[0-9a-f]{64}$")
 _TTL: Final = duration(1)
 _FIELDS: Final = {
@@ -29,6 +27,7 @@ _FIELDS: Final = {
         ),
         "stands for the inputs that JobD can't see; change it whenever they change",
     ),
+    "date": Field("date", BOOLEAN, "make the date of scheduled work a part of the key", "true"),
     "refresh": Field("refresh", BOOLEAN, "run the job and replace its cached result", "false"),
 }
 
@@ -38,8 +37,10 @@ def _short_form(value: Any, path: Path, problems: Problems) -> Cache | None:
     return None if ttl_ms is None else Cache(ttl_ms)
 
 
-def _long_form(ttl_ms: int, version: str | int = "", *, refresh: bool = False) -> Cache:
-    return Cache(ttl_ms, str(version), refresh)
+def _long_form(
+    ttl_ms: int, version: str | int = "", *, refresh: bool = False, date: bool = True
+) -> Cache:
+    return Cache(ttl_ms, str(version), refresh, date)
 
 
 CACHE: Final = either(
@@ -62,6 +63,18 @@ def check_cache(values: Values, problems: Problems) -> None:
         )
 
 
+def check_node_paths(written: Values, values: Values, problems: Problems) -> None:
+    """Add a problem if a new job with `cache` names a path of its node, and has no version."""
+    if not problems.clean("cache") or values["cache"].version:
+        return
+    if UNTRACKED not in ignored_codes(written) and (path := untracked_path(written)):
+        problems.add(
+            ("cache",),
+            f"JobD can't tell when {path} changes; send it in `files`, or set cache.version "
+            f"(--cache-version). If the result doesn't depend on it, add `ignore: [{UNTRACKED}]`",
+        )
+
+
 def never_cached(written: Values) -> Iterator[tuple[Path, Notice]]:
     """Warn of `cache` on a job whose input is an event or a request."""
     if written.get("cache"):
@@ -71,17 +84,10 @@ def never_cached(written: Values) -> Iterator[tuple[Path, Notice]]:
 
 
 def cache_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
-    """Warn if a cache can't hit, or seems to depend on a file of the node without a version."""
-    cache, args, trigger = written.get("cache"), written.get("args"), written.get("trigger")
+    """Warn if a job's cache can't hit."""
+    trigger = written.get("trigger")
     if isinstance(trigger, dict) and any(trigger.get(e) is not None for e in ("event", "webhook")):
         yield from never_cached(written)
-    if not cache or (isinstance(cache, dict) and cache.get("version") is not None):
-        return
-    words = (written.get("cmd"), written.get("shell"), *(args if isinstance(args, list) else ()))
-    if written.get("type") != "wasm" and (found := _NODE_PATH.search(" ".join(map(str, words)))):
-        remedy = "send it in `files`, or set cache.version"
-        text = f"the cached result is reused even if {found[1]} changes"
-        yield ("cache",), Notice("untracked_cache_input", text, remedy)
 
 
 def _uncacheable(values: Values) -> str:

@@ -23,7 +23,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.own_keys import NO_GROUP, has_map_label, is_group_input
-from actors.core.spec.cache import cache_warnings, check_cache
+from actors.core.spec.cache import cache_warnings, check_cache, check_node_paths
 from actors.core.spec.concurrency import check_rates
 from actors.core.spec.date_formats import MALFORMED_DATE, date_problems, date_warnings
 from actors.core.spec.docker_commands import docker_warnings
@@ -318,6 +318,8 @@ def _read_values(
             check_poll(values, problems)
         if "cache" in values:
             check_cache(values, problems)
+            if not is_stored:
+                check_node_paths(obj, values, problems)
     if not is_stored:
         _check_delays(obj, values, problems)
         _check_schemas(values, problems)

@@ -154,12 +154,17 @@ def _texts(job: Mapping[str, Any]) -> Iterator[str]:
 
 @lru_cache(maxsize=256)
 def _path_in(text: str) -> str:
+    return next(paths_in(text), "")
+
+
+def paths_in(text: str) -> Iterator[str]:
+    """Yield the paths of its machine that a script or an argument names."""
     text = _BEFORE_LOCAL_PATH.sub(" ", _COMMENT.sub("", text))
     text = _NO_PATH.sub("", text).replace("\\\n", " ")
     paths: list[str] = _PATH.findall(text)
     for arguments in _FILE_ARGUMENTS.findall(text):
         paths += _ROOT_OR_HOME.findall(arguments)
-    return next((path for path in paths if not _ON_EVERY_MACHINE.match(path)), "")
+    return (path for path in paths if not _ON_EVERY_MACHINE.match(path))
 
 
 @lru_cache(maxsize=256)

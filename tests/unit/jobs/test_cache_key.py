@@ -170,19 +170,6 @@ def test_a_cache_that_cannot_hit_gets_a_warning():
     assert [each.path for each in hook_warnings({"job": job})] == ["$.job.cache"]
 
 
-def test_a_path_on_the_node_gets_a_warning_unless_there_is_a_version():
-    def warnings(shell, cache="1h"):
-        return [
-            notice.text for _, notice in job_warnings(COMMAND | {"shell": shell, "cache": cache})
-        ]
-
-    assert "even if /srv/data changes" in warnings("sort --from=/srv/data")[0]
-    for path in ("/usr/local/bin/prepare", "$HOME/data", "${HOME}/data", "~/.config/model"):
-        assert f"even if {path} changes" in warnings(f"cat {path}")[0]
-    assert not warnings("sort /srv/data", {"ttl": "1h", "version": 1})
-    assert not warnings(f"/usr/bin/sed s/a/b/ ./in/data {URL} 2>/dev/null")
-
-
 def test_a_comment_in_the_output_schema_keeps_the_key_of_an_older_client():
     old, new = (replace(BASE, output_schema=each) for each in ({}, {"$comment": "new"}))
     assert parts_of(State(), old) == parts_of(State(), new)

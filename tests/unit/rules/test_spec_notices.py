@@ -458,7 +458,6 @@ ROWS = {
     "unshared_limit": document(
         PIPELINE, pipeline(**LIMITED), [("PUT /pipelines/b", pipeline(name="b", **LIMITED))]
     ),
-    "untracked_cache_input": job(JOB | {"args": ["/srv/data"], "cache": "1h"}, (*ALONE, *STEPS)),
     "unusable_provider": [Case("provider", rejected_rule, ("http", "pipe"), has_spec=False)],
     "unused_checkpoint": retry(with_checkpoint),
     "unused_default": [

@@ -17,11 +17,12 @@ from actors import limits
 from actors.core.cluster.availability import is_up
 from actors.core.files.references import drop, gain, holders_of
 from actors.core.job.caching import child_inputs
-from actors.core.job.caching.cache_key import differences, key_of, parts_of, secret_revisions
+from actors.core.job.caching.cache_key import DATE, differences, key_of, parts_of, secret_revisions
 from actors.core.job.children.inheritance import kept_datasets
 from actors.core.job.files.artifact_records import keep_artifacts
 from actors.core.job.files.missing_results import lacks_result
 from actors.core.job.origin.commits import with_commits
+from actors.core.job.origin.run_date import date_of, is_for_its_date
 from actors.core.job.output import keep_output
 from actors.core.job.work import Work, put
 from actors.core.records.content import Change, combined, hold_again, release
@@ -53,7 +54,7 @@ def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
     assert spec.cache is not None, "only a job with `cache` is looked up"
     if any(each.follows_ref for each in spec.files):
         return CacheLookup({}, miss="its Git commit was unknown until a node had fetched it")
-    parts = parts_of(view, spec)
+    parts = parts_of(view, spec, _date_in_key(view, spec, job))
     entry = view.get(key_of(parts))
     if spec.cache.refresh:
         miss = "the job was asked to run again and to replace the cached result"
@@ -68,7 +69,13 @@ def look_up(view: View, spec: JobSpec, job: Job) -> CacheLookup:
 
 def look_up_again(view: View, work: Work, now_ms: int) -> CacheLookup:
     """Like `look_up`, for a job whose attempt has resolved its Git refs."""
-    return look_up(view, work.spec, replace(work.job, submitted_ms=now_ms))
+    date = _date_in_key(view, work.spec, work.job)  # it may depend on the time of submission
+    return look_up(view, work.spec, replace(work.job, submitted_ms=now_ms, date=date))
+
+
+def _date_in_key(view: View, spec: JobSpec, job: Job) -> str:
+    is_dated = spec.cache is not None and spec.cache.date and is_for_its_date(view, job)
+    return date_of(view, job) if is_dated else ""
 
 
 def lookup_of(spec: JobSpec, job: Job) -> CacheLookup | None:
@@ -159,8 +166,10 @@ def store(
     if not (parts := lookup.parts):
         return Change(), "its Git commit wasn't known before it started"
     # A result is stored only if the job still has the key that it was accepted with.
-    if spec.secret_names and parts_of(view, with_commits(view, spec, work.job)) != parts:
-        return Change(), "a secret changed after the job was submitted"
+    if spec.secret_names:
+        now = parts_of(view, with_commits(view, spec, work.job))
+        if differences(now, parts) not in ([], [DATE]):
+            return Change(), "a secret changed after the job was submitted"
     key, blob = key_of(parts), _blob(output)
     old = view.get(key)
     # Of identical jobs that overlap, the first to finish writes the record.

@@ -1,7 +1,8 @@
 """Compute a job's cache key from every field of its spec that can affect its result.
 
 The key consists of named parts with a digest each, so that a miss can name the parts that differ.
-Every field enters the key unless its annotation says `UNCACHED`.
+Every field enters the key unless its annotation says `UNCACHED`. The date of scheduled work enters
+it too, because any script may read it from `JOBD_DATE`.
 """
 
 from __future__ import annotations
@@ -21,10 +22,11 @@ from actors.model.key_facts import declared_keys
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
 
+DATE: Final = "date"  # the part that isn't in the spec
 _ENCODER: Final = msgspec.json.Encoder(order="deterministic")
 
 
-def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
+def parts_of(view: View, spec: JobSpec, date: str = "") -> dict[str, str]:
     """Return the parts of the key of a spec whose files and module have been resolved."""
     spec = with_shared_code(view, spec)
     values: dict[str, Any] = {}
@@ -43,6 +45,8 @@ def parts_of(view: View, spec: JobSpec) -> dict[str, str]:
         values["labels"] = spec.labels
     if spec.secret_names:
         values["secrets"] = (spec.secrets, secret_revisions(view, spec))
+    if date:
+        values[DATE] = date
     return {part: _digest(value) for part, value in values.items()}
 
 

@@ -36,11 +36,40 @@ def date_of(view: View, record: Job | Run) -> str:
     return _local_date(view, "", record.submitted_ms // 1000)
 
 
+def is_for_its_date(view: View, record: Job | Run) -> bool:
+    """Return whether work is done for a particular day, and not merely on that day.
+
+    That holds for the work of a definition with a schedule, however it was started, and for work
+    that inherits its date.
+    """
+    for _depth in range(limits.CAUSE_DEPTH):
+        name = record.pipeline if isinstance(record, Run) else "" if record.run else record.name
+        if _is_fired(record) or (name and view.get(keys.schedule(name)) is not None):
+            return True
+        if (origin := _origin(view, record)) is None:
+            break
+        record = origin.record
+    if isinstance(record, Job):
+        return bool(record.date)
+    # Every run stores its date.
+    is_of_another_day = record.date not in ("", _local_date(view, "", record.created_ms // 1000))
+    return is_of_another_day or _inherits_date(view, record)
+
+
+def _is_fired(record: Job | Run) -> bool:
+    return record.cause is not None and record.cause.kind in ("schedule", "backfill")
+
+
+def _inherits_date(view: View, run: Run) -> bool:
+    trigger = view.get(keys.trigger(run.pipeline))
+    events = None if trigger is None else trigger.record.events
+    return events is not None and events.inherit_date
+
+
 def has_own_date(job: Job) -> bool:
     """Return whether `date_of` needs no other record, such as the job's run or schedule."""
-    is_scheduled = job.cause is not None and job.cause.kind in ("schedule", "backfill")
     has_origin = bool(job.run or job.parent or job.retry_of)
-    return bool(job.date) or not (is_scheduled or has_origin)
+    return bool(job.date) or not (_is_fired(job) or has_origin)
 
 
 def inherited_date(view: View, record: Job | Run) -> str:
