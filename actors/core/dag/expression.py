@@ -26,7 +26,7 @@ from actors.limits import EXPRESSION_DEPTH
 _TOKEN: Final = re.compile(
     r"\s*(?:(?P<op>\|\||&&|==|!=|<=|>=|[!<>()])"
     r"|(?P<text>'[^']*'|\"[^\"]*\")"
-    r"|(?P<number>-?[0-9]+(?:\.[0-9]+)?(?![\w.-]))"
+    r"|(?P<number>-?[0-9]{1,4096}(?:\.[0-9]+)?(?![\w.-]))"  # `int` refuses longer ones
     r"|\$\{\s*(?P<hole>[^}\s]+)\s*\}"
     r"|(?P<name>[A-Za-z_0-9][\w-]*(?:\.[\w-]+|\[[0-9]{1,9}\])*))"
 )

@@ -16,6 +16,7 @@ from typing import Final
 
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
+from actors.core.text.written_numbers import decode_written
 from actors.core.trigger.deliveries import delivery_of
 from actors.core.trigger.firing import beside, chained
 from actors.core.trigger.start import Refused, start
@@ -62,8 +63,8 @@ def receive(
     if record.target is None:
         made = _emitted(record, path, payload, cause, trace)
         return made if isinstance(made, Refused) else Txn((check,), (), (made,), now_ms=now_ms)
-    if record.target.kind == "pipeline" and payload.written_body is not None:
-        told["body"] = payload.written_body
+    if record.target.kind == "pipeline" and payload.body_text:
+        told["body"] = decode_written(payload.body_text)
     started = start(
         view,
         record.target,

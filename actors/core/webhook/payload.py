@@ -17,7 +17,7 @@ import msgspec
 
 from actors import limits
 from actors.core.text.decoding import decoded
-from actors.core.text.written_numbers import decode_written, plain
+from actors.core.text.written_numbers import decode_written, plain, written_text
 from actors.core.webhook.sender import FORM
 from actors.errors import InvalidInput, TooLarge
 
@@ -52,7 +52,7 @@ class Payload(NamedTuple):
     headers: dict[str, str]
     body: Any
     query: Given = {}
-    written_body: Any = None  # if it has numbers such as 1.10, whose texts `body` has lost
+    body_text: str = ""  # its JSON, if it has a number such as 1.10, whose text `body` has lost
 
     def as_data(self) -> dict[str, Any]:
         """Return it as one value, for filters and inputs."""
@@ -73,8 +73,7 @@ def payload_of(
         written = _form(_parts(body, boundary[1]))
     else:
         written = _read(type_, _text_of(body, whole_type))
-    value = plain(written)
-    return Payload(_given(named), value, asked, None if value is written else written)
+    return Payload(_given(named), plain(written), asked, written_text(written))
 
 
 def is_quick(headers: Mapping[str, str], body: bytes) -> bool:
