@@ -49,7 +49,7 @@ class Home:
         return job_id
 
     def run_batch(self, node="pc"):
-        answers = f"yes '\"answer\"' | head -n {len(ANSWERS)} | paste -s -d ,"
+        answers = f"seq {len(ANSWERS)} | sed 's/.*/\"answer\"/' | paste -s -d ,"
         return self.run(f'echo "[$({answers})]" > "$JOBD_OUTPUT"', node)
 
     def send(self, size_bytes, *options):

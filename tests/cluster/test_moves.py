@@ -244,7 +244,7 @@ def test_a_move_outlasts_a_hold_and_a_crash(home):
 
 
 def test_a_job_survives_its_machine_and_a_damaged_copy(home):
-    script = """test -e step && { echo "from $(cat step)"; test -s train.log; exit $((3 + $?)); }
+    script = """test -e step && { echo "from $(cat step)"; test -s train.log || exit 4; exit 3; }
     head -c 999999 /dev/zero > weights
     echo first-save > step; while sleep 0.1; do echo loss >> train.log; done"""
     cloud, checkpoint = home.cloud, {"folder": True, "copy_every": "1s"}

@@ -30,3 +30,4 @@ for prompt in "${prompts[@]}"; do
   fi
   printf '## %s\n\n' "$prompt" | cat - "$answer" >> answers.txt
 done
+kill $server

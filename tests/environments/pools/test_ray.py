@@ -162,7 +162,7 @@ class TestJobs(scenarios.Jobs):
 
     def test_ray_never_sees_a_secret(self, node, ray):
         node.put_secret("api", "never-in-ray-4711")
-        job = node.run("yes $KEY | head -20000", environment={"KEY": {"secret": "api"}})
+        job = node.run("head -20000 < <(yes $KEY)", environment={"KEY": {"secret": "api"}})
         assert node.written(succeeded(node, job)) == b"***\n" * 20000
         until(lambda: job in str(ray.api("/api/v0/tasks?detail=true")))
         for path in ("/api/jobs/", "/api/v0/tasks?detail=true", "/api/v0/runtime_envs?detail=true"):

@@ -34,6 +34,7 @@ class Training:
         spec = set_up_recipe(folder, TEXT) | {"resources": {"gpu": 1}}
         spec["environment"]["HF_HUB_OFFLINE"] = "1"
         spec["shell"] = f"""
+            set +e
             {training_python()} {TINY_TRAINING} {folder} &
             trap 'touch {folder}/signalled; wait; touch {folder}/exited' TERM
             wait $!

@@ -83,7 +83,7 @@ def test_a_nightly_job_is_created_with_the_form(memory_tab):
     expect(tab.main.locator("h1")).to_have_text("backup")
     schedule = tab.node.call("GET", "/schedules/backup")
     assert (schedule["cron"], schedule["timezone"]) == (["30 3 * * *"], "Asia/Tokyo")
-    assert schedule["spec"]["argv"][-1] == "restic backup: '#1'"
+    assert schedule["spec"]["argv"][2] == "restic backup: '#1'"
     assert schedule["spec"]["retry"]["max_attempts"] == 3
 
 

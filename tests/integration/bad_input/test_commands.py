@@ -193,7 +193,7 @@ def test_an_output_at_its_cap(node: NodeProcess) -> None:
 
 
 def test_a_schema_bounds_what_it_is_held_against(node: NodeProcess) -> None:
-    script = "(printf '['; yes '{},' | head -n 400000; printf '{}]') | tr -d '\\n' >$JOBD_OUTPUT"
+    script = "(printf '['; printf '{},%.0s' $(seq 400000); printf '{}]') | tr -d '\\n' >$JOBD_OUTPUT"
     job = node.ended(node.submit(shell=script, output_schema={"type": "array"}))
     assert (job["state"], job["reason"]) == ("failed", "output_schema")
     assert (
@@ -202,7 +202,7 @@ def test_a_schema_bounds_what_it_is_held_against(node: NodeProcess) -> None:
 
 
 def test_an_output_nested_deep(node: NodeProcess) -> None:
-    script = "(yes '[' | head -n 20000; yes ']' | head -n 20000) | tr -d '\\n' >$JOBD_OUTPUT"
+    script = "(printf '[%.0s' {1..20000}; printf ']%.0s' {1..20000}) >$JOBD_OUTPUT"
     job = node.ended(node.submit(shell=script))
     assert (job["state"], job["reason"]) == ("failed", "output")
     assert job["detail"] == "$JOBD_OUTPUT is nested deeper than 512 levels (OUTPUT_DEPTH)"

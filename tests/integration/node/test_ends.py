@@ -257,7 +257,7 @@ def test_place_umask_limits_and_signal(node: NodeProcess) -> None:
     )
     node.ended(job_id)
     text = "".join(r["text"] for r in node.logs(job_id)).split()
-    assert text == ["/usr", "0027", "99", "2048", "0"]
+    assert text == ["/usr", "0027", "99", "1024", "0"]
     alone = [node.submit(shell="pwd; touch here; ls") for _ in range(2)]
     for job_id in alone:
         node.ended(job_id)

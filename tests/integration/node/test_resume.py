@@ -62,7 +62,7 @@ def test_each_task_continues_from_its_own_checkpoint(client, jobctl, tmp_path):
 
 
 def test_jobctl_resumes_after_a_timeout(client, jobctl, tmp_path):
-    slow = f"{TRAINING}; sleep 99"
+    slow = f"{TRAINING} || sleep 99"
     first = jobctl("run", "-d", "--checkpoint", "--timeout", "2s", slow, code=0).text.strip()
     assert client.wait(first).reason == "timeout"
     assert "epochs" in jobctl("job", "files", first, "--checkpoint", code=0).text
