@@ -72,6 +72,12 @@ def test_a_program_with_a_checkpoint_keeps_its_helpers(node, trainer, command) -
     assert said == ["up", "saved on TERM"]
 
 
+def test_a_script_stops_at_a_failed_pipe_but_may_leave_work_behind(node) -> None:
+    failed = ended(node, command="false | cat\necho next line")
+    assert (failed["state"], failed["exit_code"], lines(node, failed["id"])) == ("failed", 1, [])
+    assert ended(node, command="sleep 600 &")["state"] == "succeeded"
+
+
 def test_the_stop_signal_of_the_image_counts_unless_the_job_chooses(engine, node, trainer) -> None:
     image = build(engine, "interrupted", "STOPSIGNAL SIGINT\nCMD train; echo next line", trainer)
     assert cancelled(node, image=image) == ["up", "saved on INT"]

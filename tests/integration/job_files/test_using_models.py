@@ -103,7 +103,7 @@ def test_a_job_without_tar_says_so(node, jobctl, tmp_path_factory, tmp_path):
     until(lambda: "ready" in str(node.logs(job_id)))
     ran = jobctl("job", "download", job_id, "w")
     node.call("POST", f"/jobs/{job_id}/cancel", {})
-    assert ran.code and "tar: command not found" in ran.err and not local(tmp_path)
+    assert ran.code and "tar: not found" in ran.err and not local(tmp_path)
 
 
 def test_a_job_with_event_files_gets_a_line_that_fetches_them(jobctl, tmp_path):
@@ -121,7 +121,7 @@ def test_a_name_brings_this_folders_model_beside_the_sent_files(node, jobctl, tm
         write(tmp_path / animal, {"data": animal, "model/w": "outdated", "requirements.txt": ""})
         os.chdir(tmp_path / animal)
         train = ("--name", "pets", "--send", "data", "--get", "model")
-        ran = jobctl("run", "-d", *train, "mkdir model; cp data model/w", code=0)
+        ran = jobctl("run", "-d", *train, "cp data model/w", code=0)
         node.ended(ran.text.strip())
     os.chdir(tmp_path / "cats")
     for flag in ("--send", "--project"):

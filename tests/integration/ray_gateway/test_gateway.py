@@ -45,6 +45,9 @@ TELLS_TOKEN = 'printf "$RAY_ADDRESS ${#RAY_AUTH_TOKEN} $RAY_AUTH_TOKEN f00"'
     ("launch", "end", "log"),
     [
         (shell("cat; exit 3", input_json=b"[1]", stdin_input=True), {"code": 3}, b"[1]"),
+        (shell("(sleep 0.1; echo late) &"), {"code": 0, "unfinished": ""}, b"late\n"),
+        (shell("sleep 600 &"), {"code": 0, "unfinished": "sleep"}, b""),
+        (shell("setsid sleep 600 >/dev/null 2>&1 &"), {"code": 0, "unfinished": ""}, b""),
         (shell("kill -USR1 $$"), {"reason": "signal", "detail": "ended by SIGUSR1"}, b""),
         (shell("umask; ulimit -n", umask=0o27, nofile=50), {}, b"0027\n50\n"),
         (shell("echo $HF_HOME $HF_TOKEN"), {}, b"/models\n"),
