@@ -74,7 +74,7 @@ def test_a_program_with_a_checkpoint_keeps_its_helpers(node, trainer, command) -
 
 def test_a_script_stops_at_a_failed_pipe_but_may_leave_work_behind(node) -> None:
     failed = ended(node, command="false | cat\necho next line")
-    assert (failed["state"], failed["exit_code"], lines(node, failed["id"])) == ("failed", 1, [])
+    assert (failed["state"], failed["exit_code"], lines(node, failed)) == ("failed", 1, [])
     assert ended(node, command="sleep 600 &")["state"] == "succeeded"
 
 

@@ -25,7 +25,7 @@ def test_sent_files_replace_their_saved_copies_for_one_run(node, tmp_path, name)
         return job_id, output(node, job_id)
 
     files, place = LAYOUTS[name]
-    shell = f"cat code {place} extra > $JOBD_OUTPUT; true"
+    shell = f"cat code {place} extra > $JOBD_OUTPUT || true"
     spec = {"name": name, "type": "command", "shell": shell, "files": files, "trigger": "manual"}
     write(tmp_path, {"code": "1", "data/a": "2", "job.yaml": json.dumps(spec)})
     jobctl = Jobctl(node.data, tmp_path)
