@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import time
 from contextlib import ExitStack, closing
@@ -19,7 +20,7 @@ import jobd
 from actors.model import keys
 from actors.model.codec import RECORD_TYPES
 from jobd.node.wiring.stores import open_store
-from tests.environments.upgrade.api_state import read_all, unexplained
+from tests.environments.upgrade.api_state import differences, read_all, unexplained
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.access.conftest import public_node
 from tests.integration.hooks.receiver import receiving
@@ -42,7 +43,9 @@ AFTER_AN_UPGRADE = {
     "the release": "/nodes*:version",
     "reworded text": "/jobs/*/explain:*:message /schedules/*:reasons:*:message",
     "a spec spells out the old default of kill_grace": "/jobs/*/source:source",
-    "a key keeps the meaning of a call with files": "/pipelines/evaluate/source:source",
+    "added keys keep the meaning of saved work": "/pipelines/*/source:source "
+    "/schedules/*/source:source *:spec:jobs:*:shell",
+    "a listing says which files are private": "/jobs/*/folder:set",
     "0.5.0 knows the health of hooks": "/hooks*:health",
     "0.8.0 reports dead letters": "/triggers*picky:health:state /triggers*picky:health:problem",
     "a restart names the admin token after its node": "*by_name /tokens:*:name /tokens:*:revision",
@@ -85,7 +88,8 @@ def double(n: int) -> int:
     return 2 * n
 """
 NEW = "import jobd\ndef run():\n    return jobd.__version__, jobd.get_function.__name__"
-EVALUATE = "/pipelines/evaluate/source"
+SHEBANG = " *#!/bin/sh\n"
+SAVED_SOURCE = re.compile("/(pipelines/(evaluate|limited)|schedules/[^/]+)/source")  # generated
 NEVER = {"cron": "0 0 29 2 *"}
 PATIENCE_S = 60
 
@@ -298,9 +302,9 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
         before, _ = read_at_rest(site.cloud, ids)
         site.upgrade()
         check_unchanged(site.cloud, before, AFTER_AN_UPGRADE, ids)
-        then, now = before[EVALUATE], site.cloud.call("GET", EVALUATE)
-        added = {"ignore": ["discarded_changes"]}
-        assert yaml.safe_load(now["source"]) == yaml.safe_load(then["source"]) | added
+        for path in filter(SAVED_SOURCE.fullmatch, before):
+            then, now = before[path]["source"], site.cloud.call("GET", path)["source"]
+            assert not list(differences(*map(yaml.safe_load, (then, re.sub(SHEBANG, "", now)))))
         job = succeeded(site.cloud, site.cloud.submit(type="python", code=NEW, function="run"))
         assert site.cloud.call("GET", f"/jobs/{job}/output") == [jobd.__version__, "get_function"]
 
