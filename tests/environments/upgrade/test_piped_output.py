@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 import threading
@@ -57,7 +58,8 @@ def repeating_proxy(node):
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
             sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            status, headers, body = response_to(self.command, self.path, sent)
+            path = re.sub(r"min_revision=\d+", "min_revision=1", self.path)  # it follows the node
+            status, headers, body = response_to(self.command, path, sent)
             self.send_response_only(status)
             for name, value in headers:
                 self.send_header(name, value)
