@@ -6,7 +6,7 @@ import pytest
 
 from actors import addresses, limits
 from actors.core.gpu.cards import Cards
-from actors.core.gpu.measurement import Measured, Process, Reading, Unmeasured
+from actors.core.gpu.measurement import CudaProblem, Measured, Process, Reading, Unmeasured
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.execution.gpus import Gpus
@@ -42,7 +42,7 @@ class Pc:
             local_stops=LocalStops,
         )
 
-    def measure(self, times, processes=(), used_bytes=GIB):
+    def measure(self, times, processes=(), used_bytes=GIB, **more):
         card = Reading(
             uuid="GPU-0",
             index=0,
@@ -52,7 +52,7 @@ class Pc:
             used_bytes=used_bytes,
         )
         for _ in range(times):
-            self.tell(Measured("580", (card,)))
+            self.tell(Measured("580", (card,), **more))
 
     def tell(self, message):
         self.node.host.tell(addresses.GPUS, message)
@@ -100,6 +100,7 @@ def test_a_running_job_has_the_warning_until_it_uses_its_gpu():
     [
         lambda pc: pc.measure(1, None),  # without a level from before the job
         lambda pc: pc.tell(Unmeasured("the driver is not responding")),
+        lambda pc: pc.measure(LONG, cuda_problem=CudaProblem("CUDA can't start", "restart")),
         lambda pc: setattr(pc, "has_started", False),
         lambda pc: pc.measure(1, pc.own),
         Pc.restart,
