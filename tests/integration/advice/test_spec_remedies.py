@@ -289,9 +289,9 @@ def test_unshared_limit(reader, follow):
     follow("jobctl apply -f a.yaml -f b.yaml", share("a"), share("b"))
 
 
-def test_untracked_cache_input(spec, follow):
+def test_untracked_cache_input(spec, reader):
     spec("name: a\ncmd: cat\nargs: [/srv/data]\ncache: 1h")
-    follow(SUBMIT, editing("set cache.version", "1h", "{ttl: 1h, version: 1}"))
+    reader.follow(SUBMIT, editing("set cache.version", "1h", "{ttl: 1h, version: 1}"))
 
 
 @pytest.mark.parametrize(
