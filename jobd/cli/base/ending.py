@@ -97,7 +97,8 @@ def shown_id(id_: str) -> str:
 def would_fail_again(work: Mapping[str, Any]) -> bool:
     """Return whether a retry of a failed job or run would repeat a command that can't start."""
     steps = [step for step in work.get("graph", ()) if not step["continued"]]
-    return not work.get("outdated") and any(each["reason"] == "spawn" for each in (work, *steps))
+    reasons = {each["reason"] for each in (work, *steps)}
+    return not work.get("outdated") and bool(reasons & {"spawn", "template"})
 
 
 def retry_line(work: Mapping[str, Any], shown: str) -> str:

@@ -157,3 +157,11 @@ def test_a_rerun_after_a_finally_is_a_question(served, jobctl, monkeypatch):
     monkeypatch.setattr("click.termui.visible_prompt_func", lambda _: "copy")
     again = jobctl("retry", run, code=0).text.strip()
     assert served.api("GET", f"/runs/{again}").json["rerun_from"] == "copy"
+
+
+def test_no_retry_is_offered_for_a_missing_value(served, jobctl):
+    served.api("PUT", "/pipelines/p", SPEC.replace(b"'true'", b"'v${inputs.text}'"), headers=YAML)
+    run = jobctl("start", "p").text.strip()
+    served.do(advance, served, run)
+    said = jobctl("wait", run, code=1).err
+    assert "inputs.text is missing" in said and "jobctl retry" not in said
