@@ -84,3 +84,8 @@ def test_a_template_that_never_has_a_value_is_refused_but_stops_no_stored_pipeli
     world.go_on()
     entry = world.state.get(keys.run(world.run_id))
     assert run_view(world.state, world.run_id, entry).gates[0].description == f"${{{name}}}"
+
+
+def test_a_job_that_waits_for_approval_has_its_description_filled_in():
+    world = World({"a": JOB | {"trigger": "manual", "description": "Run ${run.pipeline}?"}})
+    assert description_of(world.state, world.run_id, world.run, "a", shows_outputs=True) == "Run p?"

@@ -93,3 +93,9 @@ def test_the_steps_of_a_sub_run_are_reused_steps(outer, inner, failing, expected
     world.run_id = parent
     world.play()
     assert start_to_confirm(world.state, parent) == expected
+
+
+def test_the_offered_step_is_the_one_that_failed_the_run() -> None:
+    jobs = {"lint": JOB | {"continue_on_failure": True}} | COLD
+    world = played(jobs, {"lint", "copy"}, **RESTARTS)
+    assert start_to_confirm(world.state, world.run_id) == "copy"

@@ -185,3 +185,8 @@ def test_a_certain_failure_is_refused_when_it_is_saved(code, step, more) -> None
 )
 def test_a_pipeline_that_may_work_is_saved(step: dict[str, Any], more: dict[str, Any]) -> None:
     assert saved(step, **more)
+
+
+def test_a_mismatch_with_quoted_text_names_the_quotes() -> None:
+    step = after("true", **{"if": "steps.a.output != 'true'"}).step("b")
+    assert "put quotes around text, but not around" in step.detail
