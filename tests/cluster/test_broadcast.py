@@ -39,10 +39,8 @@ def test_every_node_answers_and_a_broadcast_outlives_its_coordinator(tmp_path: P
         assert "nope" in reduced(strategy="sql", query="select nope from results")["detail"]
 
         jobctl = Jobctl(os.environ | {"JOBD_DATA": str(door.data)}, tmp_path)
-        for words in (("run", "--name", "two", "--wait", "seq 2 >$JOBD_OUTPUT"), ("get", "two")):
-            said = jobctl("broadcast", *words, code=0).err
-            assert said.count("node n1: the output is only the last line") == 1
-            assert "(likewise node n2, node n3)" in said
+        two = jobctl("broadcast", "run", "--name", "two", "--wait", "seq 2 >$JOBD_OUTPUT", code=1)
+        assert two.text.count("has several JSON documents") == 3
 
         spec = {
             "name": "held",

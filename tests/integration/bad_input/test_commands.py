@@ -193,7 +193,9 @@ def test_an_output_at_its_cap(node: NodeProcess) -> None:
 
 
 def test_a_schema_bounds_what_it_is_held_against(node: NodeProcess) -> None:
-    script = "(printf '['; printf '{},%.0s' $(seq 400000); printf '{}]') | tr -d '\\n' >$JOBD_OUTPUT"
+    script = (
+        "(printf '['; printf '{},%.0s' $(seq 400000); printf '{}]') | tr -d '\\n' >$JOBD_OUTPUT"
+    )
     job = node.ended(node.submit(shell=script, output_schema={"type": "array"}))
     assert (job["state"], job["reason"]) == ("failed", "output_schema")
     assert (

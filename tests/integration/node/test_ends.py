@@ -79,7 +79,7 @@ def test_the_output_is_one_document(node: NodeProcess) -> None:
 
 def test_or_its_last_line(node: NodeProcess) -> None:
     job_id = node.submit(
-        shell='printf \'log\\n{"answer": 1}\\n{"answer": 42}\\n\\n\' >$JOBD_OUTPUT',
+        shell="printf 'log\\n{\"answer\": 42}\\n\\n' >$JOBD_OUTPUT",
         output_schema=ANSWER,
     )
     assert node.ended(job_id)["state"] == "succeeded"
