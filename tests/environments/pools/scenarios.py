@@ -77,7 +77,7 @@ class Jobs:
 
     def test_the_artifacts_of_a_held_attempt_are_kept(self, node):
         script = (
-            'mkdir out; touch out/$JOBD_ATTEMPT; mkdir "$JOBD_CHECKPOINT/one" || exit 0; '
+            'mkdir -p out; touch out/$JOBD_ATTEMPT; mkdir "$JOBD_CHECKPOINT/one" || exit 0; '
             f"echo ready; {FOREVER}"
         )
         node.await_line(job := node.run(script, checkpoint={}, artifacts=["out"]), b"ready")

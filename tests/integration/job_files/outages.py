@@ -18,7 +18,7 @@ from tests.support.jobctl import Laptop
 from tests.support.nvml.machine import GPU, RTX_4090, Machine
 
 COSTLY_S = 1
-TRAINING = """mkdir ck; echo weights >ck/best.pt
+TRAINING = """mkdir -p ck; echo weights >ck/best.pt
 trap 'echo saved >ck/last.pt; exit 0' TERM; echo up; sleep 600 & wait"""
 _GPU = {"resources": {"gpu": {"memory": "1GiB"}}}
 
