@@ -134,8 +134,8 @@ def _new_failures(
         yield "malformed_date"
     if kind in (*_PROCESSES, "container"):
         yield "process_out_of_memory"
-        if not is_call:
-            yield "truncated_output"
+    if kind in (*_PROCESSES, "container", "wasm") and not is_call:
+        yield "truncated_output"
     if kind in _PROCESSES:
         yield "unfinished_work"
     if has_artifacts:

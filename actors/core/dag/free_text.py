@@ -25,10 +25,7 @@ def data_in(value: Any) -> list[Ref]:
 class FreeText:
     """The schemas of a pipeline's inputs, and of its jobs' outputs."""
 
-    def __init__(
-        self, inputs: Any, steps: Iterable[StepSpec], *, checks_dates: bool = False
-    ) -> None:
-        self._formats = ("date", "date-time") if checks_dates else ()
+    def __init__(self, inputs: Any, steps: Iterable[StepSpec]) -> None:
         self._inputs = inputs
         self._outputs = {step.name: step.job.get("output_schema") for step in steps if not step.map}
 
@@ -39,7 +36,7 @@ class FreeText:
             sources = data_in(step.map.over)
             if isinstance(step.map.over, str):  # the list is one value, which has the items
                 sources = [each._replace(path=(*each.path, 0, *ref.path)) for each in sources]
-        return not all(self._is_restricted(self._schema_of(each), each.path) for each in sources)
+        return not all(_is_restricted(self._schema_of(each), each.path) for each in sources)
 
     def is_list(self, ref: Ref) -> bool:
         """Return whether a template certainly yields a list."""
@@ -49,25 +46,23 @@ class FreeText:
     def _schema_of(self, ref: Ref) -> Any:
         return self._inputs if ref.root == "inputs" else self._outputs.get(ref.name)
 
-    def _is_restricted(self, schema: Any, path: tuple[str | int, ...]) -> bool:
-        """Return whether a JSON Schema certainly allows no free text at a path into its value."""
-        if not isinstance(schema, dict):
-            return False
-        if "enum" in schema or "const" in schema:
+
+def _is_restricted(schema: Any, path: tuple[str | int, ...]) -> bool:
+    """Return whether a JSON Schema certainly allows no free text at a path into its value."""
+    if not isinstance(schema, dict):
+        return False
+    if "enum" in schema or "const" in schema:
+        return True
+    for key, holds in (("allOf", any), ("anyOf", all), ("oneOf", all)):
+        if key in schema and holds(_is_restricted(each, path) for each in schema[key]):
             return True
-        for key, holds in (("allOf", any), ("anyOf", all), ("oneOf", all)):
-            if key in schema and holds(self._is_restricted(each, path) for each in schema[key]):
-                return True
-        if path and isinstance(path[0], str):
-            return self._is_restricted(schema.get("properties", {}).get(path[0]), path[1:])
-        restricted = {"boolean", "integer", "null", "number"}
-        if (
-            _WORD_PATTERN.fullmatch(schema.get("pattern", ""))
-            or schema.get("format") in self._formats
-        ):
-            restricted.add("string")
-        items = [schema.get("items"), *schema.get("prefixItems", ())]
-        if all(self._is_restricted(each, path[1:]) for each in items):
-            restricted.add("array")
-        types = schema.get("type")
-        return restricted.issuperset(types if isinstance(types, list) else [types])
+    if path and isinstance(path[0], str):
+        return _is_restricted(schema.get("properties", {}).get(path[0]), path[1:])
+    restricted = {"boolean", "integer", "null", "number"}
+    if _WORD_PATTERN.fullmatch(schema.get("pattern", "")):
+        restricted.add("string")
+    items = [schema.get("items"), *schema.get("prefixItems", ())]
+    if all(_is_restricted(each, path[1:]) for each in items):
+        restricted.add("array")
+    types = schema.get("type")
+    return restricted.issuperset(types if isinstance(types, list) else [types])

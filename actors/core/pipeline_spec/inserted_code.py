@@ -10,20 +10,19 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from actors.core.dag.free_text import FreeText, data_in
-from actors.core.dag.template import data_in_code, parse
-from actors.core.spec.ignored_codes import ignored_codes
+from actors.core.dag.template import Ref, data_in_code, parse
+from actors.core.spec.date_formats import MALFORMED_DATE, checked_dates
+from actors.core.spec.ignored_codes import ignored_codes, refusal_text
 from actors.core.spec.problems import Path
 from actors.core.spec.unexpanded_values import command_words
 from actors.core.text.code_arguments import TEXT_AS_CODE, code_words, has_syntax
 from actors.model.pipeline import StepSpec
 from actors.model.templates import CODE
 
-_AS_CODE: Final = "would be run as code here; pass it in environment and use the variable instead"
-_AS_SYNTAX: Final = (
-    "may contain any text, which could break the quotes, brackets or operators of this argument; "
-    "pass it in environment or as an argument of its own"
-)
-_OR_ELSE: Final = f". You can also restrict it with a schema, or add `ignore: [{TEXT_AS_CODE}]`"
+_AS_CODE: Final = "would be run as code here"
+_AS_SYNTAX: Final = "may hold any text, which could break this argument's quotes or operators"
+_USE_VARIABLE: Final = "pass it in environment and use the variable instead"
+_REMEDY: Final = "pass it in environment or as an argument of its own, or restrict it with a schema"
 
 
 def templates_in_scripts(step: StepSpec) -> Iterator[tuple[Path, str]]:
@@ -34,26 +33,29 @@ def templates_in_scripts(step: StepSpec) -> Iterator[tuple[Path, str]]:
             for name in data_in_code(job[key]):
                 # Without a map, these are the script's own names, as in a loop.
                 if step.map is not None or not name.startswith(("item", "map")):
-                    yield (key,), f"${{{name}}} {_AS_CODE}"
+                    yield (key,), f"${{{name}}} {_AS_CODE}; {_USE_VARIABLE}"
     words = command_words(job)
     for position, kind in code_words([word for _, word in words]).items():
         path, word = words[position]
         for name in data_in_code(word) if kind == "script" else ():
-            yield path, f"${{{name}}} {_AS_CODE}"
+            yield path, f"${{{name}}} {_AS_CODE}; {_USE_VARIABLE}"
 
 
 def text_in_code(
     steps: Sequence[StepSpec], inputs: Any, ignore: Sequence[str]
 ) -> Iterator[tuple[Path, str]]:
     """Yield a problem for each template that could put free text into code. Steps must be valid."""
-    free = FreeText(inputs, steps, checks_dates="malformed_date" not in ignore)
+    free = FreeText(inputs, steps)
+    dates = () if MALFORMED_DATE in ignore else checked_dates(inputs)
+    harmless = {Ref("inputs", path=(name,)) for name in dates}
     for step in steps:
         if TEXT_AS_CODE not in (*ignore, *ignored_codes(step.job)):
             for path, word, problem in _parsed_words(step.job):
                 for ref in dict.fromkeys(data_in(word)):
                     is_list = path == ("command",) and parse(word) == (ref,) and free.is_list(ref)
-                    if free.is_in(step, ref) and not is_list:
-                        yield (*step.path, *path), f"${{{ref}}} {problem}{_OR_ELSE}"
+                    if free.is_in(step, ref) and not is_list and ref not in harmless:
+                        text = refusal_text(TEXT_AS_CODE, f"${{{ref}}} {problem}", _REMEDY)
+                        yield (*step.path, *path), text
 
 
 def _parsed_words(job: dict[str, Any]) -> Iterator[tuple[Path, str, str]]:

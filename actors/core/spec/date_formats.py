@@ -34,6 +34,17 @@ def date_problems(
         yield path, refusal_text(MALFORMED_DATE, cause, _REMEDY)
 
 
+def checked_dates(schema: Any) -> set[str]:
+    """Return the properties of an object's schema that can hold nothing but a date or a time."""
+    properties = schema.get("properties", {}) if isinstance(schema, dict) else {}
+    return {
+        name
+        for name, each in properties.items()
+        if isinstance(each, dict) and each.get("type") == "string"
+        if each.get("format") in tuple(_FORMATS) and len(properties) <= _EXAMINED_VALUES
+    }
+
+
 def date_warnings(schema: Any, value: Any, path: Path = ()) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each malformed date in a value that was accepted."""
     for where, cause in _malformed(schema, value, path, may_have_templates=True):
@@ -61,7 +72,8 @@ def _malformed(
 def _parts(schema: dict[str, Any], value: Any, path: Path) -> Iterator[tuple[Any, Any, Path]]:
     if isinstance(value, dict) and isinstance(properties := schema.get("properties"), dict):
         for name, item in value.items():
-            yield properties.get(name), item, (*path, name)
+            if name in properties:
+                yield properties[name], item, (*path, name)
     elif isinstance(value, list) and "items" in schema:
         for index, item in enumerate(value):
             yield schema["items"], item, (*path, index)

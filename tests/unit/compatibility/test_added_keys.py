@@ -89,6 +89,7 @@ CALL = {"type": "python", "backend": {"function": "f"}, "files": (FileSource(set
         (CALL | {"backend": {}}, (*OF_COMMANDS, "umask")),
         (CALL | {"type": "js"}, ()),
         ({"type": "js", "input_schema": {}}, ("malformed_date",)),
+        ({"type": "wasm"}, ("truncated_output",)),
         ({"type": "container"}, OF_COMMANDS[:2]),
     ],
 )

@@ -13,6 +13,7 @@ import pytest
 from actors.core.dag.template import fill
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.spec import job_from_mapping
+from actors.core.spec.date_formats import date_problems
 from actors.errors import InvalidSpec
 from jobd.cli.base.failure import Failure
 from jobd.cli.specs.sweep import expand
@@ -176,6 +177,16 @@ def test_an_output_is_free_text_unless_its_schema_says_otherwise(schema: str, is
     count = {"cmd": "wc", "output_schema": {"properties": {"n": {"type": schema}}}}
     use = {"cmd": "psql", "args": ["-c", "select f(${steps.a.output.n})"]}
     assert bool(problems_of({}, jobs={"a": count, "b": use})) == is_free
+
+
+def test_only_a_date_that_is_always_checked_may_enter_code() -> None:
+    date = {"type": "string", "format": "date"}
+    step = {"cmd": "psql", "args": ["-c", "select '${inputs.t}'"]}
+    assert problems_of(step, {"anyOf": [date]}) and problems_of(step, {"format": "date"})
+    use = step | {"args": ["-c", "select '${steps.a.output}'"]}
+    assert problems_of({}, jobs={"a": {"cmd": "date", "output_schema": date}, "b": use})
+    padded = {f"unknown{n}": n for n in range(2000)} | {"t": "'; drop table a"}
+    assert list(date_problems({"properties": {"t": date}}, padded))
 
 
 def test_a_sweep_names_the_value_and_the_remedy() -> None:
