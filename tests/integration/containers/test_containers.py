@@ -291,6 +291,12 @@ def test_a_container_builds_an_image_where_its_operator_lets_it(
             "oom",
             "more than its 16.0 MiB",
         ),
+        (
+            "(x=$(head -c 100000000 /dev/zero | tr '\\0' x)) || true; sleep 1",
+            {"resources": {"memory": "16MiB"}},
+            "oom",
+            "more than its 16.0 MiB",
+        ),
     ],
 )
 def test_ends_have_their_reason(
