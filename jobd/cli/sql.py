@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 
 from actors import limits
-from jobd.cli.base.csv_text import exact_csv, spreadsheet_csv
+from jobd.cli.base.csv_text import print_csv, spreadsheet_csv
 from jobd.cli.base.drawing.details import facts, sections
 from jobd.cli.base.drawing.display import is_screen, legible, screen_width
 from jobd.cli.base.drawing.fitting import width_of
@@ -19,7 +19,9 @@ from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note, print_lines, table_lines, write_bytes
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+from jobd.client.queries import check_complete
 
+_TABLE_ROWS: Final = 1000
 _NUMBERS: Final = ("INT", "DOUBLE", "FLOAT", "DECIMAL")
 
 
@@ -45,9 +47,8 @@ _NUMBERS: Final = ("INT", "DOUBLE", "FLOAT", "DECIMAL")
 @click.option(
     "--max-rows",
     type=click.IntRange(1, limits.QUERY_ROWS),
-    default=1000,
-    show_default=True,
-    help="The maximum number of rows to return.",
+    help=f"Return only the first rows. By default, a table has {_TABLE_ROWS}, and any other format "
+    "has all of them or fails.",
 )
 @click.option(
     "-o",
@@ -56,8 +57,8 @@ _NUMBERS: Final = ("INT", "DOUBLE", "FLOAT", "DECIMAL")
     type=click.Choice(("table", "csv", "spreadsheet", "json", "ndjson")),
     default="table",
     show_default=True,
-    help="Output format. csv is exact, for programs. spreadsheet is CSV in which no text can run as"
-    " a formula. json is the API's response, and ndjson has one object per row.",
+    help="Output format. In csv, no text can call a function, and in spreadsheet, none can be a "
+    "formula. json is the API's response, and ndjson has one object per row.",
 )
 @pass_session
 def sql(
@@ -65,7 +66,7 @@ def sql(
     query: str | None,
     values: tuple[str, ...],
     timeout: float,
-    max_rows: int,
+    max_rows: int | None,
     form: str,
 ) -> None:
     """Query the history of jobs, runs and events with SQL.
@@ -75,8 +76,11 @@ def sql(
     """
     text = _read() if query in (None, "-") else query
     parameters = [_value(value) for value in values]
-    body = {"sql": text, "parameters": parameters, "timeout_s": timeout, "max_rows": max_rows}
+    most = max_rows or (_TABLE_ROWS if form == "table" else limits.QUERY_ROWS)
+    body = {"sql": text, "parameters": parameters, "timeout_s": timeout, "max_rows": most}
     result = session.client.call(Ops.run_query(body=body))
+    if form != "table":
+        check_complete(len(result["rows"]), max_rows, is_truncated=result["truncated"])
     _print(form, result)
     if result.get("behind"):
         note(
@@ -84,9 +88,9 @@ def sql(
             "  `jobctl node doctor NODE` checks the node's disk.",
         )
     if result["truncated"]:
-        note(
-            f"jobctl: showing only the first {len(result['rows'])} rows; use --max-rows to get more"
-        )
+        has_more = len(result["rows"]) == most < limits.QUERY_ROWS
+        remedy = "use --max-rows to get more" if has_more else "select fewer rows or columns"
+        note(f"jobctl: showing only the first {len(result['rows'])} rows; {remedy}")
 
 
 def _read() -> str:
@@ -117,7 +121,10 @@ def _print(form: str, result: dict[str, Any]) -> None:
                 click.echo(json.dumps(dict(zip(keys, row, strict=True)), ensure_ascii=False))
         case "csv" | "spreadsheet":
             cells = [columns, *([_cell(value, "") for value in row] for row in rows)]
-            write_bytes((exact_csv if form == "csv" else spreadsheet_csv)(cells).encode())
+            if form == "csv":
+                print_csv(cells, exact_form="ndjson")
+            else:
+                write_bytes(spreadsheet_csv(cells).encode())
         case _:
             table = _table(columns, result["types"], rows)
             is_too_wide = is_screen() and max(map(width_of, table)) > screen_width()

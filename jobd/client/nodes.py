@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 
 from actors.core.history.query_result import QueryResult
 from actors.errors import InvalidInput
+from actors.limits import QUERY_ROWS
 from actors.runtime.messages.actor_row import ActorRow
 from actors.runtime.messages.signals import Inspect, Ping
 from jobd.api.base.exchange import last_event_id
@@ -34,6 +35,7 @@ from jobd.client.flow import Flow, Items, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.operation import Again, Operation, as_it_is, decoded, json_body
+from jobd.client.queries import check_complete
 from jobd.client.sent_files import sent_release
 from jobd.client.short_ids import full_subject
 from jobd.client.verb import Verbs, listing, verb
@@ -279,12 +281,21 @@ class NodeVerbs(Verbs[C]):
         parameters: Sequence[Any] | Mapping[str, Any] = (),
         *,
         timeout_s: float = 10.0,
-        max_rows: int = 1_000,
+        max_rows: int | None = None,
     ) -> Operation[QueryResult]:
-        """Run one SELECT over the history; `parameters` are values for its `$1` or `$name`."""
-        asked = {"sql": sql, "parameters": parameters, "timeout_s": timeout_s, "max_rows": max_rows}
-        body = json_of(asked)
-        return Ops.run_query(body=body).into(QueryResult)._replace(takes_s=timeout_s)
+        """Run one SELECT over the history. Raises TooLarge unless every row, or `max_rows`, fit.
+
+        `parameters` are values for the query's `$1` or `$name`.
+        """
+
+        def complete(reply: ApiReply) -> QueryResult:
+            result = decoded(reply, QueryResult)
+            check_complete(len(result.rows), max_rows, is_truncated=result.truncated)
+            return result
+
+        asked = {"sql": sql, "parameters": parameters, "timeout_s": timeout_s}
+        body = json_of(asked | {"max_rows": QUERY_ROWS if max_rows is None else max_rows})
+        return Ops.run_query(body=body).reading(complete)._replace(takes_s=timeout_s)
 
     @verb
     def inspect(self, address: str) -> Operation[ActorRow]:

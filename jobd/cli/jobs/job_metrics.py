@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import csv
-import sys
 from typing import Any, Final
 
 import click
 
 from jobd.cli.base.complete import JOB
+from jobd.cli.base.csv_text import print_csv
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.options import task_option
@@ -45,9 +44,9 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
     body = session.client.call(Ops.get_job_metrics(job_id, task=task))
     if form == "csv":
         fields = ("name", "time", "attempt", "step", "value", "job")
-        rows = csv.DictWriter(sys.stdout, fields, extrasaction="ignore", lineterminator="\n")
-        rows.writeheader()
-        rows.writerows(series | point for series in body["series"] for point in series["points"])
+        points = (series | point for series in body["series"] for point in series["points"])
+        rows = [["" if row.get(key) is None else str(row[key]) for key in fields] for row in points]
+        print_csv([list(fields), *rows], exact_form="json")
     elif form != "table":
         print_one(form, body, name=f"job/{job_id}")
     elif body["series"]:

@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from actors.errors import TooLarge
+from jobd.client import Client
 from tests.integration.node_process import NodeProcess, Refused, until
 
 LARGE = 60_000
@@ -160,6 +162,11 @@ def test_sql_sees_the_tables(past: Past) -> None:
     cut = run("select range from range(10)", max_rows=3)
     assert cut["rows"] == [[0], [1], [2]]
     assert cut["truncated"]
+    with Client(past.node.url, token=past.node.token) as client:
+        assert len(client.query("from range(1500)").rows) == 1500
+        assert client.query("from range(10)", max_rows=3).truncated
+        with pytest.raises(TooLarge, match=r"10,000 rows \(QUERY_ROWS\)"):
+            client.query("from range(10001)")
     for sql in ("delete from jobs", "from read_text('/etc/passwd')", "from nowhere"):
         with pytest.raises(Refused) as refused:
             run(sql)

@@ -8,12 +8,14 @@ from typing import Any
 
 import pytest
 
+from actors import limits
 from actors.core.history.history_port import RunQuery
 from actors.core.history.query_result import QueryResult
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.memory.past import MemoryPast
 
+TWO = ("--max-rows", "2")
 RESULT = QueryResult(
     ["name", "n", "labels"],
     ["VARCHAR", "BIGINT", "MAP(VARCHAR, VARCHAR)"],
@@ -49,17 +51,26 @@ def test_a_table_says_when_it_is_cut(jobctl: InProcess, asked: list[RunQuery]) -
 
 
 def test_csv_and_ndjson_are_for_other_programs(jobctl: InProcess, asked: list[RunQuery]) -> None:
-    assert jobctl("sql", "q", "-o", "csv").text.splitlines() == [
+    assert jobctl("sql", "q", "-o", "csv", *TWO, code=0).text.splitlines() == [
         "name,n,labels",
         'a,7,"{""k"": ""v""}"',
         '"long, name",,{}',
     ]
-    lines = jobctl("sql", "q", "-o", "ndjson").text.splitlines()
+    lines = jobctl("sql", "q", "-o", "ndjson", *TWO).text.splitlines()
     assert [json.loads(line) for line in lines] == [
         {"name": "a", "n": 7, "labels": {"k": "v"}},
         {"name": "long, name", "n": None, "labels": {}},
     ]
-    assert json.loads(jobctl("sql", "q", "-o", "json").out)["types"] == RESULT.types
+    assert json.loads(jobctl("sql", "q", "-o", "json", *TWO).out)["types"] == RESULT.types
+
+
+@pytest.mark.parametrize("form", ["csv", "spreadsheet", "json", "ndjson"])
+@pytest.mark.parametrize("flags", [(), ("--max-rows", "3")])
+def test_an_export_is_complete_or_fails(jobctl: InProcess, asked: list[RunQuery], form, flags):
+    ran = jobctl("sql", "q", "-o", form, *flags)
+    assert ran.code != 0 and not ran.out
+    assert "(QUERY_BYTES)" in ran.err and "LIMIT" in ran.err
+    assert asked[0].max_rows == (3 if flags else limits.QUERY_ROWS)
 
 
 def test_a_query_comes_from_stdin(
