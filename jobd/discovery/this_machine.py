@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -92,7 +93,8 @@ def absence(data: str) -> tuple[str, str]:
             f"the node in {data} is not accepting requests yet",
             "Its log shows what it is waiting for.",
         )
-    return f"no node is running in {data}", f"Start one with `jobd start --data {data}`."
+    start = f"jobd start --data {shlex.quote(str(data))}"
+    return f"no node is running in {data}", f"Start one with `{start}`."
 
 
 def local_nodes(env: Mapping[str, str], *, strict: bool = False) -> Iterator[LocalNode]:

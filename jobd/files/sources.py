@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import posixpath
+import shlex
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from pathlib import Path, PurePath
@@ -366,5 +367,5 @@ def _check_links(found: list[Found], ignore_file: str) -> None:
             raise InvalidInput(
                 error.message,
                 remedy=f"Add the line `/{link.path}` to {ignore_file}. If the job needs the link's "
-                f"target, also name the link, as in `--send {link.path}`.",
+                f"target, also name the link, as in `--send {shlex.quote(link.path)}`.",
             ) from None

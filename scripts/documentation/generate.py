@@ -70,7 +70,7 @@ class Limit(NamedTuple):
 
 def quantity(name: str, value: int) -> str:
     """Say a value in the unit that ends its name; bytes in the largest unit that divides them."""
-    unit = UNITS.get(name.rpartition("_")[2], "")
+    unit = "per second" if name.endswith("_PER_S") else UNITS.get(name.rpartition("_")[2], "")
     if unit == "bytes":
         for factor, larger in ((1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")):
             if value % factor == 0:

@@ -19,7 +19,8 @@ $ jobctl sql -o csv 'select id, reason, detail from jobs where name = $1' -p bac
 A query is a single SELECT, `describe` or `show tables`, and needs a token with the scope `admin`.
 It can read only these tables: it has no access to files, the network or settings, and can use only
 table functions such as `range` and `unnest`. A query is interrupted at its timeout. A result that
-exceeds `max_rows` or `QUERY_BYTES` has `truncated` set. Exports and `client.query` then fail, unless you chose `max_rows`.
+exceeds `max_rows` or `QUERY_BYTES` has `truncated` set. Exports and `client.query` then fail,
+unless you chose `max_rows`.
 
 To see who ran which jobs, group by `principal`, which is an id from `jobctl token list`. A job that
 a schedule, a trigger or a narrow token starts counts under the token that defined the schedule,

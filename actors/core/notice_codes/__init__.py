@@ -42,6 +42,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "machine_in_script",
         "map_sends_local_code",
         "mixed_downloads",
+        "newline_in_secret",
         "own_file_replaced",
         "unpinned",
         "unreplaced_files",

@@ -72,7 +72,6 @@ CODES: Final[dict[str, str]] = {
         "You resumed by name while a newer job of that name was still unfinished."
     ),
     "newer_than_backup": ("A worker that you adopt has records that the restored backup lacks."),
-    "newline_in_secret": ("A secret of one line ends with a newline, which its jobs get too."),
     "no_gpu_to_pause": "An actor's handle has paused the GPUs of a node that has none.",
     "no_majority": (
         "The node that responds can't reach a majority of the voters, so its responses may be out "

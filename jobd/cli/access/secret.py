@@ -10,7 +10,6 @@ import click
 
 from actors.core.text.valid_names import valid_name
 from actors.model.ids import NAME_RE
-from actors.model.notice import Notice
 from jobd.cli.base.complete import SECRET
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
@@ -19,7 +18,7 @@ from jobd.cli.base.options import (
     create_option,
     if_match_option,
 )
-from jobd.cli.base.output import age, is_attended, note, warn
+from jobd.cli.base.output import age, is_attended, note
 from jobd.cli.base.remarks import print_revision, say_changed
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
@@ -88,8 +87,8 @@ def put_secret(
     """Create or update a secret and print its revision.
 
     The value is read from --from-file, from stdin, or from a prompt if you are at a terminal. You
-    can't pass it as an argument, because other users can see arguments in the process list. A
-    trailing newline in the file or on stdin becomes part of the value.
+    can't pass it as an argument, because other users can see arguments in the process list. A value
+    of one line is stored without its trailing newline.
     """
     if env_file is not None and (name, file, if_match) == (None, None, None):
         _put_variables(session, env_file, prefix, create=create)
@@ -99,11 +98,10 @@ def put_secret(
     if name is None or env_file is not None:
         raise click.UsageError("give NAME, or --env-file without NAME, --from-file and --if-match")
     value = _value(valid_name(name, "secret"), file)
+    if value.count(b"\n") == 1 and value.endswith(b"\n"):  # as `echo` and editors write a line
+        value = value.removesuffix(b"\n").removesuffix(b"\r")
     answer = session.client.call(Ops.put_secret(name, body=value).only_if(if_match, is_new=create))
     print_revision(f"secret/{name}", answer["revision"])
-    if value.find(b"\n") == len(value) - 1:  # of several lines, the last has one as well
-        text = "the trailing newline was stored as part of the secret"
-        warn(Notice("newline_in_secret", text, "use `printf %s` to avoid it"))
 
 
 def _put_variables(session: Session, file: Path, prefix: str, *, create: bool) -> None:

@@ -7,6 +7,7 @@ work on files and contact no node.
 from __future__ import annotations
 
 import os
+import shlex
 import shutil
 import sys
 import time
@@ -173,7 +174,7 @@ def restore(session: Session, backup: Path, skip_damaged: bool, hold: bool | Non
     say_outcome(f"{_told(manifest)}: restored, continues at revision {revision}")
     for sentence in (*inherited, *lacking):
         note(sentence)
-    note(f"start it with `jobd start --data {data}`")
+    note(f"start it with `jobd start --data {shlex.quote(str(data))}`")
 
 
 def _damage_in(backup: Path) -> str:

@@ -228,11 +228,6 @@ def test_log_expired(desk, follow):
     follow(line_of(scenes.log_expired, desk), keep_longer)
 
 
-def test_newline_in_secret(desk, follow):
-    line = line_of(scenes.newline_in_secret, desk)
-    follow(line, typing("`printf %s`", f"printf %s hush >value && {line}"))
-
-
 def test_unmoved_checkpoint(reader, desk):
     job_id = desk.submit(checkpoint={})
     desk.served.do(lambda: cannot_move(desk.node, desk.node.start(job_id)))

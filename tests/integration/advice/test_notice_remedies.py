@@ -55,6 +55,8 @@ FOLLOWED_ELSEWHERE = {
     "test_an_ordinary_sending_states_its_facts_without_a_warning",
     "ray_driver_holds_gpu": "environments/ray/test_twins.py::"
     "test_the_script_of_the_guide_uses_the_whole_cluster",
+    "process_out_of_memory": "integration/supervisor/test_trees.py::"
+    "test_out_of_memory_is_told_from_a_kill",
     "redirected_terminal": "integration/tunnels/test_shells.py::"
     "test_a_terminal_with_redirected_output_gets_a_warning",
     "resumed_as_other_user": "integration/containers/test_builds.py::"
@@ -66,6 +68,8 @@ FOLLOWED_ELSEWHERE = {
     "undecoded_response": "unit/javascript/test_http.py::test_reading_a_binary_body_as_text_warns",
     "unencrypted_token": "integration/access/test_login.py::"
     "test_a_token_in_clear_to_another_machine_gets_one_warning",
+    "unfinished_work": "integration/node/test_scripts.py::"
+    "test_a_correct_program_has_no_unfinished_work",
     "unkept_cache": "integration/containers/test_kept_writes.py::"
     "test_the_advised_volume_saves_the_download",
     "unpulled_image": "environments/kubernetes/test_twins.py::test_an_imported_image",

@@ -20,14 +20,21 @@ def value_of(served: Facade, name: str = "db") -> str:
     return opened
 
 
-def test_a_value_comes_from_stdin_or_a_file_as_it_is(
+@pytest.mark.parametrize(
+    ("saved", "value"), [(b"a \n", "a "), (b"a\r\n", "a"), (b"a\nb\n", "a\nb\n")]
+)
+def test_only_a_value_of_one_line_loses_its_line_end(served, jobctl, tmp_path, saved, value):
+    (tmp_path / "value").write_bytes(saved)
+    jobctl("secret", "put", "db", "--from-file", str(tmp_path / "value"), code=0)
+    assert value_of(served) == value
+
+
+def test_a_value_comes_from_stdin_or_a_file(
     served: Facade, jobctl: InProcess, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO("pä ss\n".encode())))
     first = jobctl("secret", "put", "db")
-    assert (first.code, value_of(served)) == (0, "pä ss\n")
-    assert "trailing newline" in first.err
-    assert "[newline_in_secret]" in first.err
+    assert (first.code, value_of(served)) == (0, "pä ss")
     file = tmp_path / "value"
     file.write_bytes(b"from a file")
     revision = first.text.strip()

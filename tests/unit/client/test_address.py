@@ -47,6 +47,12 @@ def test_nothing_there_is_the_default_port() -> None:
     assert chosen(None, None, {}) == ((DEFAULT_ADDRESS,), None, "default")
 
 
+def test_the_remedy_for_a_directory_without_a_node_can_be_pasted() -> None:
+    with pytest.raises(ActorUnavailable) as caught:
+        find_nodes(None, None, {"JOBD_DATA": "/my data"})
+    assert "`jobd start --data '/my data'`" in caught.value.remedy
+
+
 def test_a_named_directory_without_a_node_is_no_reason_for_another() -> None:
     with pytest.raises(ActorUnavailable, match="no node is running in /nowhere"):
         find_nodes(None, None, {"JOBD_DATA": "/nowhere"})

@@ -286,11 +286,6 @@ def mixed_time_zone_data(desk):
     return "status", None
 
 
-def newline_in_secret(desk):
-    Path("value").write_text("hush\n")
-    return "secret put key --from-file value", None
-
-
 def left_records(desk):
     desk.stack.enter_context(topics_of(desk.served, Path("../topics").absolute()))
     desk.served.api("PUT", "/streams/orders", {})

@@ -199,7 +199,6 @@ ROWS = {
     "one_job_of_sweep": Scene(JOBCTL),
     "several_folders": Scene(JOBCTL),
     "newer_than_backup": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
-    "newline_in_secret": Scene(JOBCTL),
     "no_gpu_to_pause": Elsewhere(PYTHON, "integration/client/test_actor_handles.py"),
     "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),
     "node_too_old": Elsewhere(BOTH, "environments/upgrade/test_skipping.py"),
