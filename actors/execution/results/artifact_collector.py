@@ -10,7 +10,6 @@ from msgspec.structs import replace
 
 from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import Selection, workspace_folder
-from actors.core.files.listing import is_private
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check, Stage
 from actors.core.job.files.copies import copy_every_ms
@@ -43,6 +42,7 @@ from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
 from actors.folders.packing import Packed, Store
 from actors.model import keys
+from actors.model.added_keys import UMASK
 from actors.model.job_files import ArtifactRecord, Artifacts
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
@@ -229,7 +229,6 @@ class ArtifactCollector:
 
 
 def _as_artifacts(packed: Packed, spec: JobSpec) -> Packed:
-    """Leave out a job's secret files. If its umask hides every file, no file was singled out."""
+    """Leave out a job's secret files. The earlier default umask hid every file, not chosen ones."""
     packed = packed.without(secret_places(spec))
-    hides_all = spec.type != "container" and is_private(~spec.umask)
-    return packed.without_privacy() if hides_all else packed
+    return packed.without_privacy() if UMASK in spec.added else packed

@@ -21,7 +21,7 @@ from jobd.cli.importers.github_expressions import (
 from jobd.cli.importers.github_matrix import map_of_matrix
 from jobd.cli.importers.github_steps import script_of
 from jobd.cli.importers.github_uses import artifacts_of, is_lost_upload, may_upload_nothing
-from jobd.cli.importers.imported import Imported, without_empty
+from jobd.cli.importers.imported import MAY_LEAVE_PROCESSES, Imported, without_empty
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import is_true, listing, literal, mapping, read_yaml, text_of, whole
 
@@ -349,13 +349,17 @@ class _Pipeline:
             self._made.note(self._name, f"set {name} in {_VARIABLES_FILE}, beside the spec")
         steps = list(map(mapping, listing(job.get("steps"))))
         artifacts = [path for step in steps for path in artifacts_of(step)]
-        runs: Values = {"type": "command", "shell": f"{AS_TYPED}\n{script}"}
+        runs: Values = {
+            "type": "command",
+            "shell": f"{AS_TYPED}\n{script}",
+            "ignore": [MAY_LEAVE_PROCESSES],
+        }
         if container:
             runs = self._container(about, container, expressions, script)
         if artifacts:  # they are collected from the default working directory
             runs |= {"artifacts": artifacts, "cwd": None}
         if any(map(may_upload_nothing, steps)):
-            runs["ignore"] = ["unmatched_artifacts"]
+            runs["ignore"] = [*runs.get("ignore", ()), "unmatched_artifacts"]
         return {
             **runs,
             "env_file": _VARIABLES_FILE if expressions.from_file else None,

@@ -19,6 +19,8 @@ HOME_NOTE: Final = (
     "if the job needs your own files, replace `~` and set `placement.node`"
 )
 USER_NOTE: Final = "only a node that runs as root can run a job as another user"
+# Other schedulers stop what a job has left running, without failing the job. Cron lets it run.
+MAY_LEAVE_PROCESSES: Final = "unfinished_work"
 ANY_DELAY: Final = "365d"  # the catch-up window for a missed run that starts however late it is
 _UNKNOWN: Final = noted("unknown key; ignored")
 _NAME_CHARS: Final = 63

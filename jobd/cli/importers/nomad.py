@@ -10,7 +10,7 @@ from typing import Any, Final
 from actors.core.supervisor.volume import is_relative, volume_of
 from actors.core.text.image_names import is_latest
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.importers.imported import ANY_DELAY, USER_NOTE, Imported
+from jobd.cli.importers.imported import ANY_DELAY, MAY_LEAVE_PROCESSES, USER_NOTE, Imported
 from jobd.cli.importers.keys import Keys, noted, refused, same
 from jobd.cli.importers.source import (
     is_true,
@@ -350,6 +350,7 @@ def _exec(made: Imported, name: str, driver: str, config: Values, task: Values) 
         "cmd": config.get("command"),
         "args": _words(config),
         "cwd": config.get("work_dir"),
+        "ignore": [MAY_LEAVE_PROCESSES],
     }
 
 

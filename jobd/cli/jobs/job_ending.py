@@ -156,10 +156,16 @@ def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) ->
 def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:
     if job["reason"] == "cached":
         return f"job {job['id']} {job['detail']}; use --no-cache to run it"
-    # As with a local command, a script gets only the job's own stderr and its exit code.
-    if job["state"] == "succeeded" or (is_evident and job["reason"] == "exit"):
+    if job["state"] == "succeeded" or (is_evident and _is_explained_by_log(job)):
         return ""
     return f"job {job['id']} {job['sentence']}"
+
+
+def _is_explained_by_log(job: dict[str, Any]) -> bool:
+    """As with a local command, a single program's own stderr and exit code are enough."""
+    from actors.core.spec.strict_shell import is_script_failure
+
+    return job["reason"] == "exit" and not is_script_failure(job["detail"])
 
 
 def _headline(client: Client, job: dict[str, Any], stay: Stay) -> str:

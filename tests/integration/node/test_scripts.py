@@ -9,6 +9,7 @@ import pytest
 
 from tests.integration.job_files.conftest import artifacts
 from tests.integration.node.usual_scripts import FAILING, SERVER, WORKING
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.shares_node
 SCRIPTS = WORKING | FAILING
@@ -56,6 +57,9 @@ def test_a_script_ends_like_its_twin(node, tmp_path, name):
     [
         (FAILING["database is down"], "line 2 failed: dump down | gzip -n > shop.sql.gz"),
         (FAILING["failure in a function"], "line 3 failed: false"),
+        (FAILING["failure in its own log"], "line 3 failed: false"),
+        (FAILING["failure in a logged function"], "line 3 failed: false"),
+        (FAILING["failure in a logged group"], "line 3 failed: false"),
         ("set -x\nfalse |\n  cat\necho no", "line 2 failed: false | cat"),
         ("printf '\\nfalse' >env\n. ./env", "line 2 of ./env failed"),
         ("set +e\nfalse\nexit 1", ""),
@@ -74,6 +78,22 @@ def test_a_closed_pipe_is_named_with_remedies_that_work(node):
     _, _, _, around, _, first, _ = job["detail"].split("`")
     for script in (around.replace("PROGRAM", "yes"), f"{first}\nyes | head -1"):
         assert node.ended(node.submit(shell=script))["state"] == "succeeded"
+
+
+@pytest.mark.parametrize("flags", [(), ("--tasks", "2")])
+@pytest.mark.parametrize(
+    ("line", "cause"),
+    [("seq 1000000 | head -1", "`set +o pipefail`"), ("echo 1; false", "line 1 failed: echo 1;")],
+)
+def test_a_pipe_gets_the_cause_on_stderr(node, tmp_path, flags, line, cause):
+    ran = Laptop(node, tmp_path)("run", *flags, line)
+    assert (cause in ran.err, set(ran.out.split()) <= {b"1", b"[0]", b"[1]"}) == (True, True), ran
+    assert cause in Laptop(node, tmp_path)("get", ran.err.split("jobctl: job ")[1].split()[0]).text
+
+
+@pytest.mark.parametrize("line", ["false", "sh -c 'true; false' 2>&1", 'sh -c "true\nfalse"'])
+def test_a_single_program_fails_quietly(node, tmp_path, line):
+    assert Laptop(node, tmp_path)("run", line, code=1).err == ""
 
 
 @pytest.mark.parametrize("keys", [{"shell": "#!/bin/sh\nfalse; false | cat"}, {"cmd": "sh"}])

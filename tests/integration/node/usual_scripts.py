@@ -30,6 +30,7 @@ WORKING = {
     "lock": "exec 9> lock\nflock -n 9 || exit 0\ntouch ran",
     "exec": "echo $# > arguments\nexec touch replaced\ntouch never",
     "empty input": "cat > input\nwhile read -r line; do touch never; done",
+    "descriptors": "exec 3>a 9>b 10>c 200>d {e}>e\necho 1 >&10\nls /proc/self/fd > inherited",
     "closed pipe allowed": "{ seq 1000000 || [ $? = 141 ]; } | head -1 > first",
 }
 FAILING = {
@@ -46,5 +47,9 @@ FAILING = {
     "failed child": "(exit 4) &\nwait $!\ntouch done",
     "cleanup after a failure": "trap 'echo $? > status' EXIT\n(exit 5)\ntouch done",
     "own trap": "trap 'echo $LINENO >> alerts' ERR\nf() { false; }\nf || :\n(false)\ntouch done",
+    "failure in its own log": "exec > log 2>&1\necho a\nfalse",
+    "failure in a logged function": "main() {\n  echo a\n  false\n}\nmain > app.log 2>&1",
+    "failure in a logged group": "{\n  echo a\n  false\n} >> cron.log 2>&1",
+    "failure with a lock": "exec 200> lock 9>&2 2> errors\nflock 200\nfalse",
     "syntax error": "touch before\nif then\ntouch after",
 }

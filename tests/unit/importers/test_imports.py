@@ -42,6 +42,20 @@ def test_a_file_of_another_scheduler(
     assert golden.read_text() == found
 
 
+@pytest.mark.parametrize("name", ["crontab", "github-actions", "nomad", "systemd"])
+def test_only_under_cron_would_background_work_have_gone_on(
+    name: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(CASES)
+    specs = list(yaml.safe_load_all(ran(capsys, name, name)[1]))
+    steps = [job for spec in specs for job in spec.get("jobs", {"": spec}).values()]
+    jobs = [step for step in steps if "type" in step]
+    lenient = {
+        (job["type"], "unfinished_work" in job.get("ignore", ())) for job in jobs if "type" in job
+    }
+    assert lenient - {("container", False)} == {("command", name != "crontab")}
+
+
 def test_a_system_crontab_names_users(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     file = tmp_path / "crontab"
     file.write_text("CRON_TZ=UTC\nHOME=/\n25 6 * * * root test -x /usr/sbin/anacron || true\n")

@@ -22,6 +22,7 @@ from actors.core.job.usual_node.ties import tie_of
 from actors.core.job.volumes.waits import wait_for_volume
 from actors.core.job.waiting.permits import in_use
 from actors.core.job.waiting.poll import is_unmet_check
+from actors.core.spec.strict_shell import is_script_failure
 from actors.core.store.view import View
 from actors.core.text.stored_notices import without_repeats
 from actors.model import keys
@@ -85,7 +86,9 @@ def _of_failed_task(view: View, job_id: str, job: Job) -> str:
         return ""
     for index in range(min(job.tasks, _TASKS_SEARCHED)):
         task = view.get(keys.task(job_id, index))
-        if task and task.record.state == "failed" and task.record.reason != "exit":
+        if task is None or task.record.state != "failed":
+            continue
+        if task.record.reason != "exit" or is_script_failure(task.record.detail):
             why = task.record.detail or task.record.reason.replace("_", " ")
             return f"; task {index}: {' '.join(why.split())}"
     return ""
