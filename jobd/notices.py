@@ -6,14 +6,16 @@ A `Notice` asks the user to act, whereas a fact only says what has happened. The
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from functools import lru_cache
 from typing import Final, TypeVar
 
+from actors.errors import InvalidInput
 from actors.model.ids import short_id
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 
 T = TypeVar("T")
 _LOGGER: Final = "jobd.client"
@@ -43,14 +45,17 @@ class _Audience:
 _LIBRARY: Final = _Audience(log_notice)
 _AUDIENCE: Final = ContextVar("audience", default=_LIBRARY)
 _IGNORED: Final[ContextVar[frozenset[str]]] = ContextVar("ignored", default=frozenset())
+_IS_REPEAT: Final = ContextVar("is_repeat", default=False)
 _AS_IT_IS: Final = nullcontext()
 _MENTION: Final[ContextVar[Callable[[str], None]]] = ContextVar("mention", default=_log_fact)
 
 
 def report(notice: Notice, *, once: bool = False) -> None:
-    """Show a notice, unless it is ignored."""
+    """Show a notice, unless it is ignored. A `Refusal` of new work raises InvalidInput."""
     if notice.code in _IGNORED.get():
         return
+    if isinstance(notice, Refusal) and not (_IS_REPEAT.get() or os.getenv("JOBD_JOB_ID")):
+        raise InvalidInput(notice.message, remedy=f"To allow this, add `ignore: [{notice.code}]`.")
     audience = _AUDIENCE.get()
     show = audience.show_once if once else audience.show
     show(notice)
@@ -90,6 +95,11 @@ def ignoring(spec: object) -> AbstractContextManager[None]:
     if type(spec) is dict and "ignore" not in spec and "defaults" not in spec:
         return _AS_IT_IS  # each call of a function comes here several times
     return _setting(_IGNORED, _IGNORED.get() | ignored_by(spec))
+
+
+def repeating(is_repeat: bool) -> AbstractContextManager[None]:
+    """Only warn of certain mistakes if the spec is that of a retry or a copy."""
+    return _setting(_IS_REPEAT, is_repeat)
 
 
 def reporting_to(

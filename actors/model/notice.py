@@ -27,6 +27,15 @@ class Notice(NamedTuple):
         return f"{self.message} [{self.code}]" if self.code else self.message
 
 
+class Refusal(Notice):
+    """A mistake that is certain. A new spec with one is refused, unless it ignores the code.
+
+    Work that has been accepted before gets an ordinary warning.
+    """
+
+    __slots__ = ()
+
+
 class NoticeGroup(NamedTuple):
     """The first of `total` notices with one code. `where` names the first tasks, steps or nodes."""
 

@@ -13,7 +13,7 @@ from typing import Any, Literal
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import JobdError
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 from jobd.client.flow import Call
 from jobd.client.job_download import read_listing_chunk
 from jobd.client.sent_again import absolute, is_sent_by
@@ -132,8 +132,8 @@ def _remedy(name: str, occasion: Occasion, *, is_saved: bool) -> str:
     return "to run your files, submit the job anew"
 
 
-def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None:
-    """Warn if your spec has both a path and a stored copy, and the files at that path differ."""
+def check_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None:
+    """Refuse a spec that has both a path and a stored copy, if the files at that path differ."""
     sendings, comparison = Sendings(str(spec.get("name") or "")), Comparison(call)
 
     def check(job: dict[str, Any]) -> dict[str, Any]:
@@ -150,7 +150,7 @@ def warn_of_stored_copies(call: Call, spec: dict[str, Any], start: Path) -> None
                 text = f"the spec has a stored copy of {copy.label}, but yours differs"
                 text += "" if placed[copy].name or is_script else f" in {_some(paths)}"
                 remedy = f"to send your files, {_correction(copy, placed[copy], start)}"
-                report_once(Notice("stored_copy_differs", text, remedy))
+                report_once(Refusal("stored_copy_differs", text, remedy))
         return job
 
     map_jobs(spec, check)

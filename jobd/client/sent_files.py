@@ -38,7 +38,7 @@ def with_spec(
     if isinstance(spec, os.PathLike) and isinstance(values, dict):
         from jobd.client.started_files import check_spec_files
 
-        yield Work(lambda call: check_spec_files(call, values, start))
+        yield Work(lambda call: check_spec_files(call, values, start, resumed))
     if has_local_paths(values):
         spec = yield from sent_values(values, start, uploads=uploads, resumed=resumed, use=use)
         operation = (yield from with_origin(operation, values, start)) if uploads else operation

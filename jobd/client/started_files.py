@@ -7,21 +7,26 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from actors.errors import JobdError, NotFound
+from actors.model.json_path import MISSING, follow
+from actors.model.labels import COPY_OF
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, Flow, Work
 from jobd.files.cache_files import has_sent_files
 from jobd.files.stored_copies import has_copies
+from jobd.notices import repeating
 
 if TYPE_CHECKING:
     from jobd.client.edited_files import Occasion
 
 
-def check_spec_files(call: Call, spec: dict[str, Any], start: Path) -> None:
-    """Warn if a spec that you have written has copies of files that you have edited."""
+def check_spec_files(call: Call, spec: dict[str, Any], start: Path, resumed: str) -> None:
+    """Refuse a new spec that has copies of files that you have edited. Raises InvalidInput."""
     if has_copies(spec):
-        from jobd.client.edited_files import warn_of_stored_copies
+        from jobd.client.edited_files import check_stored_copies
 
-        warn_of_stored_copies(call, spec, start)
+        is_copy = follow(spec, ("labels", COPY_OF)) is not MISSING
+        with repeating(is_copy or bool(resumed)):
+            check_stored_copies(call, spec, start)
 
 
 def compare_started(

@@ -27,6 +27,7 @@ from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.workspace_questions import ask_workspace
 from jobd.files.answers import Answers
 from jobd.files.choosing.selection import check_not_home
+from jobd.files.line_endings import check_line_endings
 from jobd.files.local_paths import has_project, names_workspace
 from jobd.files.outputs import EarlierJobs
 from jobd.files.resumed_downloads import with_resumed_sets
@@ -35,7 +36,7 @@ from jobd.files.sources import Source, with_sets
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
 from jobd.files.workspaces.workspace_review import Cluster
 from jobd.files.workspaces.workspace_sending import Run, with_workspace_sets
-from jobd.notices import mention, report
+from jobd.notices import mention, repeating, report
 
 
 class Sender(NamedTuple):
@@ -60,7 +61,10 @@ def with_all_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) 
         sources.append((digest := sender.send(source), source))
         return digest
 
-    sent = _with_sets(spec, start, earlier, sender._replace(send=send))
+    with repeating(bool(earlier.resumed)):
+        if not earlier.resumed:
+            check_line_endings(spec, start)
+        sent = _with_sets(spec, start, earlier, sender._replace(send=send))
     if not sender.is_dry_run:
         record(spec, sent, start, sources)
     return sent

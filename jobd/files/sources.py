@@ -49,6 +49,9 @@ from jobd.files.sizes import some_of
 from jobd.files.transfer import Progress, counting
 from jobd.notices import ignored_by
 
+WINDOWS_ENDINGS: Final = Notice(
+    "windows_line_endings", "Linux can't execute scripts with Windows line endings (CR LF)"
+)
 _NO_JOBS: Final = EarlierJobs()
 
 
@@ -355,8 +358,7 @@ def _notices(
     executable |= {entry.path for entry in packed.entries if entry.path.endswith(SHELL_SUFFIXES)}
     programs = (file for file in selection.found if file.path in executable)
     if scripts := [file.path for file in programs if has_windows_line_ending(Path(file.source))]:
-        text = "Linux can't execute scripts with Windows line endings (CR LF)"
-        yield Notice("windows_line_endings", text, f"save these with LF: {some_of(scripts)}")
+        yield WINDOWS_ENDINGS._replace(remedy=f"save these with LF: {some_of(scripts)}")
 
 
 def _check_links(found: list[Found], ignore_file: str) -> None:

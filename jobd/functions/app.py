@@ -76,7 +76,7 @@ class App:
             return lambda decorated: self.job(decorated, **keys)
         made: Any = JobFunction(function, {})  # which checks the function
         own = self._keys.members[member_name(made)] = {"name": name_for(made)} | keys
-        made._keys = self._keys.merged(self._defaults, own)
+        made._keys = self._keys.of_function(self._defaults, own)
         self._functions[made.__module__, made.__name__] = made
         inlined.functions[self.name, made.__name__] = made
         return made

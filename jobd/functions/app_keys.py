@@ -11,6 +11,7 @@ from typing import Any, Final
 from actors.core.python.app_check import other_app_name
 from actors.core.python.app_name import APP
 from actors.core.python.variables import APP_ENTRY, APP_SETTINGS, DEPLOYED
+from jobd.notices import ignored_by
 
 APP_VARIABLE: Final = "JOBD_APP"
 _NAME_CHARS: Final = 63
@@ -27,6 +28,7 @@ _OF_CALLS: Final = (
     "idempotency",
     "node_lost",
 )
+_OF_RETRIES: Final = frozenset(("retry", "retry_for"))
 _declared_names: Final = dict[str, str]()  # of all apps in this process, with their modules
 
 
@@ -78,7 +80,7 @@ class AppKeys:
         if name in settings:
             keys = app_settings.with_local_files(settings[name], keys)
         elif own and app_settings.DEFAULTS in settings:  # the deploy hasn't imported it
-            merge = self.of_server if isinstance(member, type) else self.merged
+            merge = self.of_server if isinstance(member, type) else self.of_function
             keys = app_settings.with_local_files(merge(settings[app_settings.DEFAULTS], own), keys)
         elif "name" in own:
             keys = self.merged(keys, {"name": own["name"]})
@@ -100,6 +102,15 @@ class AppKeys:
         if name := given.get("name"):
             given = given | {"name": f"{self.name}-{name}"[:_NAME_CHARS]}
         return _merged(keys, given)
+
+    def of_function(self, defaults: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
+        """Return the keys of a function, which needn't use the app's settings for retries."""
+        keys = self.merged(defaults, given)
+        retry = keys.get("retry") or {}
+        has_attempts = not isinstance(retry, Mapping) or "max_attempts" in retry
+        if has_attempts or _OF_RETRIES & given.keys() or not _OF_RETRIES & keys.keys():
+            return keys
+        return keys | {"ignore": sorted(ignored_by(keys) | {"retry_without_attempts"})}
 
     def of_server(self, defaults: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
         """Return the keys of a server, which doesn't get the defaults for single calls."""

@@ -27,6 +27,9 @@ Once you have considered a warning, silence it with `ignore: [CODE]` in a job, a
 pipeline, a hook, a trigger or an app, or with `--set 'ignore=[CODE]'`. That changes neither the
 work nor its cache key. The API still lists the warning, as `ignored`, and older fields such as
 `warning` keep their text. A warning about a command or a connection has no spec to ignore it.
+
+JobD [refuses](#refusals-that-ignore-lifts) a new spec that can't do what it says. A doubtful case
+is only a warning.
 """
 
 

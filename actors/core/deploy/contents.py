@@ -13,7 +13,9 @@ from actors.core.job.apps.deployed import read_spec, written_spec
 from actors.core.job.usual_node.part import Part
 from actors.core.places.parts import function_parts
 from actors.core.python.app_check import OF_IMPORT, constructed_class
+from actors.core.spec.ignored_codes import refuse_certain
 from actors.core.spec.job import job_warnings
+from actors.core.spec.problems import placed_warnings
 from actors.core.spec.unfilled_templates import unfilled_in_job
 from actors.errors import InvalidInput, InvalidSpec, Problem
 from actors.model.app import AppCode
@@ -68,7 +70,10 @@ def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
         if function or spec.trigger.serve:
             checks.setdefault(_identity(written), (Check(function, index), spec))
             # A client plans each schedule by itself.
-            for _, notice in chain(job_warnings(written), unfilled_in_job(written)):
+            found = list(chain(job_warnings(written), unfilled_in_job(written)))
+            if not is_stored:
+                refuse_certain(placed_warnings(found, ignore=spec.ignore), path)
+            for _, notice in found:
                 named = notice._replace(text=f"{function or spec.name}: {notice.text}")
                 is_ignored = notice.code in spec.ignore
                 warnings.setdefault((notice, is_ignored), NoticeGroup(named, is_ignored=is_ignored))

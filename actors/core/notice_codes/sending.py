@@ -52,10 +52,6 @@ CODES: Final[dict[str, str]] = {
     "local_source_not_followed": (
         "A package comes from another place in the job than it does on your machine."
     ),
-    "lock_not_used": (
-        "Your project or script has a lock file that the job can't use, so it may get other "
-        "versions."
-    ),
     "missing_output_folder": (
         "A job's script names a file in a [subfolder](files.md#output-folders-and-earlier-results) "
         "that stays on your machine, and doesn't seem to create it."
@@ -82,9 +78,6 @@ CODES: Final[dict[str, str]] = {
     "resume_keeps_python": (
         "Your project has moved to another version of Python, but a resumed job keeps its version."
     ),
-    "stored_copy_differs": (
-        "Your spec has a path and a stored copy, which wins, but the files at that path differ."
-    ),
     "unreadable_git_index": (
         "Neither Git nor JobD can read a repository's index, so tracked files that match an "
         "ignore rule are left out."
@@ -95,9 +88,6 @@ CODES: Final[dict[str, str]] = {
     ),
     "volume_on_other_machine": (
         "A volume has a path of your machine, but the job mounts that path on its node."
-    ),
-    "windows_line_endings": (
-        "A script has the line endings of Windows, with which Linux can't execute it."
     ),
     "private_files_left_out": (
         "The Python client left files such as `.env` out of a folder, so the job lacks their "

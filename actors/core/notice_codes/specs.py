@@ -10,9 +10,6 @@ CODES: Final[dict[str, str]] = {
         "The filter doesn't match that step."
     ),
     "changed_dataset": "A resumed job gets other contents of a dataset than the old job had.",
-    "constant_condition": (
-        "A step's `if` compares a state or an input with a value that it can never have."
-    ),
     "doubtful_input": (
         "The schemas of two steps don't prove that one's output fits the other's input, so a run "
         "may fail there."
@@ -38,13 +35,7 @@ CODES: Final[dict[str, str]] = {
         "this job."
     ),
     "ignored_in_pool": "The job's pool doesn't follow this setting.",
-    "impossible_event": "JobD emits no event of this type, or such an event never starts work.",
-    "impossible_filter": "A filter asks for a value that the field of these events never has.",
     "missing_function": "A module seems to lack the function that its job will call.",
-    "missing_input": (
-        "A schedule, a trigger or a hook can't start its pipeline, because a required input has "
-        "no default."
-    ),
     "missing_program": "The script or the module that a job runs is not among its files.",
     "missing_reference": (
         "A definition or a grant names something that doesn't exist, such as a secret or a "
@@ -60,7 +51,6 @@ CODES: Final[dict[str, str]] = {
         "A job resumes from a copy of its checkpoint that was taken while a file was being written."
     ),
     "past_time": "A pipeline's `trigger.at` is in the past, so it starts no run.",
-    "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
     "relative_volume": "A step's volume has a relative path, which no node can resolve.",
     "replaced_work": (
         "A submitted spec has replaced a schedule or a trigger that had the same name, but another "
@@ -70,7 +60,6 @@ CODES: Final[dict[str, str]] = {
         "A [changed filter](hook-spec.md#event-triggers) also applies to some events from before "
         "you saved it."
     ),
-    "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
     "risky_template": (
         "A narrow token can start this pipeline, and its inputs can decide what a step runs or "
         "can reach."
@@ -84,16 +73,11 @@ CODES: Final[dict[str, str]] = {
     "uncollected_artifacts": (
         "A job on Kubernetes starts outside the folders from which JobD collects artifacts."
     ),
-    "unexpanded_variable": (
-        "A value has `$NAME`, `$(command)` or `~` in a place where no shell expands it."
-    ),
-    "unfilled_template": "A value has a template in a place where JobD doesn't fill it in.",
     "unkept_folder": (
         "A resumable job on Kubernetes starts outside the folders that JobD keeps for its next "
         "attempt."
     ),
     "unknown_code": "`ignore` lists a code that no warning of this release has.",
-    "unknown_event_field": "A filter or a template names a field that these events don't have.",
     "unmanaged_container": (
         "A command runs `docker run`. JobD can't stop that container, unlike a container job."
     ),
@@ -122,15 +106,42 @@ CODES: Final[dict[str, str]] = {
     "useless_cache": "Each job of this trigger or hook has another input, so its cache never hits.",
     "useless_grant": "A token's grant names a trigger that isn't a server, so it allows nothing.",
 }
-# JobD refuses a spec with one of these, unless the spec ignores the code.
+# JobD refuses a new spec with one of these, unless the spec ignores the code. A doubtful case,
+# which is a `Notice` but no `Refusal`, only gets a warning.
 REFUSALS: Final[dict[str, str]] = {
     "changed_constant": (
         "Your process has changed a constant that a function reads, but its job would get the "
         "value in the module's file."
     ),
+    "constant_condition": (
+        "A step's `if` compares a state or an input with a value that it can never have."
+    ),
+    "impossible_event": "JobD emits no event of this type, or such an event never starts work.",
+    "impossible_filter": "A filter asks for a value that the field of these events never has.",
+    "lock_not_used": (
+        "Your project or script has a lock file that the job can't use, so it may get other "
+        "versions."
+    ),
+    "missing_input": (
+        "A schedule, a trigger or a hook can't start its pipeline, because a required input has "
+        "no default."
+    ),
+    "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
+    "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
+    "stored_copy_differs": (
+        "Your spec has a path and a stored copy, which wins, but the files at that path differ."
+    ),
     "text_as_code": "A program would run the text of a template or a sweep as code.",
+    "unexpanded_variable": (
+        "A value has `$NAME`, `$(command)` or `~` in a place where no shell expands it."
+    ),
+    "unfilled_template": "A value has a template in a place where JobD doesn't fill it in.",
+    "unknown_event_field": "A filter or a template names a field that these events don't have.",
     "untracked_cache_input": (
         "A cached command without a `version` names a path of its node, whose changes the cache "
         "can't notice."
+    ),
+    "windows_line_endings": (
+        "A script has the line endings of Windows, with which Linux can't execute it."
     ),
 }

@@ -47,8 +47,8 @@ from actors.core.spec.document import Document, read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.foreign_keys import PIPELINE_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import AS_WRITTEN, PROGRAM_KEYS
-from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
-from actors.core.spec.job import job_warnings
+from actors.core.spec.ignored_codes import ignored_codes, refuse_certain, unknown_codes
+from actors.core.spec.job import WITHOUT_ATTEMPTS, job_warnings
 from actors.core.spec.json_schema import schema_problems
 from actors.core.spec.kinds import read_fields
 from actors.core.spec.problems import (
@@ -61,7 +61,7 @@ from actors.core.spec.problems import (
     shown,
 )
 from actors.core.spec.reading import loses_zero
-from actors.core.spec.unfilled_templates import unfilled_in_step
+from actors.core.spec.unfilled_templates import unfilled_in_schedule, unfilled_in_step
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.core.text.spelling import did_you_mean
 from actors.limits import MAP_ITEMS, PIPELINE_STEPS, SPEC_PROBLEMS
@@ -82,11 +82,6 @@ _OWN_STEP: Final = "put the gate into a step of its own, and name that step in `
 _OWN: Final = ("concurrency", "code", "modules")
 _PAST_TIME: Final = Notice(
     "past_time", "this time is in the past, so it will not start a run", "give a later time"
-)
-_SCHEDULED_TEMPLATE: Final = Notice(
-    "unfilled_template",
-    "a schedule's inputs aren't templates, so this text stays as it is",
-    "use a template such as ${run.date} in the steps instead",
 )
 
 
@@ -149,6 +144,7 @@ def _accept(value: Any, problems: Problems, place: Place, now_ms: int) -> ReadPi
     problems.raise_if_any(place, "pipeline")
     assert spec is not None, "without a problem there is a spec"
     listed = tuple(placed_in_pipeline(value, reader.warnings, place, shared.written_at))
+    refuse_certain(listed)
     children, secrets = (
         tuple([Named(format_path(path), *place(path), name) for path, name in named])
         for named in (reader.children(spec.steps), reader.secrets(spec.steps))
@@ -201,6 +197,8 @@ class _Reader:
         if problems:
             return None
         self._check_cycle(steps)
+        if any(follow(step.job, ("retry", "max_attempts")) is not MISSING for step in steps):
+            self.warnings = [each for each in self.warnings if not self._is_spare_default(*each)]
         for path, message in text_in_code(steps, values.get("inputs"), ignored_codes(obj)):
             problems.add(path, message)
         unsatisfiable = self._unsatisfiable(steps, values.get("inputs") or {})
@@ -217,6 +215,10 @@ class _Reader:
         for path, message in wrong_values(spec, self._own_inputs()):
             problems.add(path, message)
         return None if problems else spec
+
+    def _is_spare_default(self, path: Path, notice: Notice) -> bool:
+        """Return whether a step that isn't retried has only inherited settings for retries."""
+        return notice.code == WITHOUT_ATTEMPTS and written_at(self._obj, path)[0] == "defaults"
 
     def _own_inputs(self) -> Values | None:
         """Return the inputs of the runs that the pipeline starts by itself, if it starts any."""
@@ -470,9 +472,7 @@ class _Reader:
         given = scheduled_inputs(self._obj.get("schedule"))
         if not given or not self._problems.clean("inputs"):
             return
-        for name, value in given.items():
-            if "${" in str(value):
-                self.warnings.append((("schedule", "inputs", name), _SCHEDULED_TEMPLATE))
+        self._warn(("schedule", "inputs"), unfilled_in_schedule(given))
         declared = {"properties": {name: {"default": item} for name, item in given.items()}}
         inputs, ignore = values.setdefault("inputs", declared), tuple(ignored_codes(self._obj))
         spec = PipelineSpec(name="", steps=(), inputs=inputs, ignore=ignore)

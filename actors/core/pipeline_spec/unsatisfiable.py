@@ -1,4 +1,4 @@
-"""Warn about conditions and triggers that no run of a pipeline can satisfy."""
+"""Find the conditions and triggers that no run of a pipeline can satisfy."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from actors.core.dag.expression import Expression
 from actors.core.dag.template import read_ref
 from actors.core.spec.problems import shown
 from actors.core.text.spelling import alternatives
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 from actors.model.run import RUN_TERMINAL, STEP_TERMINAL
 
 _STATES: Final = {"run": RUN_TERMINAL, "steps": STEP_TERMINAL}
 
 
 def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Iterator[Notice]:
-    """Yield a warning for each comparison of a state or an input with a value that it never has."""
+    """Yield a refusal for each comparison of a state or an input with a value that it never has."""
     operands = {part.op: part.value for part in condition.parts}
     is_comparison = condition.op not in ("and", "or") and "name" in operands
     if is_comparison and (value := operands.get("literal")) is not None:
@@ -24,18 +24,18 @@ def constant_comparisons(condition: Expression, inputs: dict[str, Any]) -> Itera
         choices = _schema_of(name, inputs).get("enum")
         if choices and condition.op in ("==", "!=") and value not in choices:
             remedy = alternatives(str(value), list(map(str, choices)))
-            yield Notice("constant_condition", f"{name} is never {shown(value)}", remedy)
+            yield Refusal("constant_condition", f"{name} is never {shown(value)}", remedy)
     for part in condition.parts:
         yield from constant_comparisons(part, inputs)
 
 
 def missing_input(inputs: dict[str, Any] | None, given: str = "") -> Notice | None:
-    """Return a warning if runs can't start with only the input `given`."""
+    """Return a refusal if runs can't start with only the input `given`."""
     schema = inputs or {}
     for name in schema.get("required", ()):
         if name != given and "default" not in _property(schema, name):
             text = f"no run can start this way: the input {shown(name)} needs a default"
-            return Notice("missing_input", text, "give it one in the pipeline's `inputs`")
+            return Refusal("missing_input", text, "give it one in the pipeline's `inputs`")
     return None
 
 

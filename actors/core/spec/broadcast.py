@@ -9,6 +9,7 @@ from typing import Any, Final, get_args
 from actors import limits
 from actors.core.spec.document import read_document
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON
+from actors.core.spec.ignored_codes import refuse_certain
 from actors.core.spec.job import check_size, job_warnings, read_job
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.kinds import (
@@ -128,6 +129,7 @@ def parse_broadcast(
     if warnings is not None:
         found = chain(job_warnings(value), unfilled_in_job(value))
         warnings += placed_warnings(found, reading.place, spec.job.ignore)
+        refuse_certain(warnings)
     return spec
 
 

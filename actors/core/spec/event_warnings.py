@@ -1,4 +1,4 @@
-"""Warn about event types, filters and templates that no event can satisfy.
+"""Find event types, filters and templates that no event can satisfy.
 
 The functions read specs that are already known to be valid. Custom events can have any data, so
 fields are checked only for types that begin with `jobd:`.
@@ -16,7 +16,7 @@ from actors.core.spec.problems import Path, shown
 from actors.core.text.spelling import alternatives, suggestion
 from actors.model.cause import Cause, CauseKind
 from actors.model.ids import is_id
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 from actors.model.run import RUN_SUCCEEDED
 
 _SYNONYMS: Final = {
@@ -36,6 +36,8 @@ _NAMES: Final = ("name", "step", "pipeline", "schedule", "topic")
 _IDS: Final = ("job", "run", "node", "child")
 _NUMBERS: Final = ("exit_code", "attempt", "task", "index", "count", "partition")
 _PATTERN: Final = re.compile(r"\*|^\^|^![\w=]|\w\|\w|\[\w-\w\]|^[\w-]+\?+$")
+# Real values have such signs too, as in `*.example.com`, `^1.2` or `auth0|42`, but not this form.
+_CERTAIN_PATTERN: Final = re.compile(r"\w[\w./-]*\*[\w./*-]*")
 _DATA_TEMPLATE: Final = re.compile(r"\$\{event\.data\.([\w.-]+)\}")
 
 
@@ -62,8 +64,8 @@ def event_warnings(
         if problem := _type_problem(glob, starts_work=not webhook):
             yield (here if glob is events else (*here, i)), problem
     own = list(filter(_own_types, globs))
-    yield from _filter_warnings(long_form, (*path, key), own)
-    yield from _filter_warnings(spec, path, own)
+    yield from _filter_warnings(long_form, (*path, key), globs)
+    yield from _filter_warnings(spec, path, globs)
     for found in _DATA_TEMPLATE.finditer(str(webhook.get("body"))) if own == globs else ():
         problems = [_field_problem(glob, found[1]) for glob in own]
         if all(problems) and (first := problems[0]):
@@ -84,7 +86,7 @@ def _type_problem(glob: str, *, starts_work: bool) -> Notice | None:
     if types := _own_types(glob):
         if starts_work and all(each.startswith(START_NOTHING) for each in types):
             text = f"{glob} never starts a job or a run"
-            return Notice("impossible_event", text, "only a hook with webhook receives it")
+            return Refusal("impossible_event", text, "only a hook with webhook receives it")
         return None
     words = re.split("[:./]", glob.lower())
     if words[0] != "jobd" and ":".join(["jobd", *words]) not in EVENT_FIELDS:
@@ -92,30 +94,35 @@ def _type_problem(glob: str, *, starts_work: bool) -> Notice | None:
     meant = ":".join([_SYNONYMS.get(word, word) for word in words]).removeprefix("jobd:")
     known = [*EVENT_FIELDS, *(f"{each.rpartition(':')[0]}:*" for each in EVENT_FIELDS)]
     remedy = suggestion(f"jobd:{meant}", known) or "use a type from the reference of events"
-    return Notice("impossible_event", f"JobD emits no event that matches {shown(glob)}", remedy)
+    kind = Refusal if glob.startswith("jobd:") else Notice  # a custom event may have any other type
+    return kind("impossible_event", f"JobD emits no event that matches {shown(glob)}", remedy)
 
 
 def _filter_warnings(
     holder: dict[str, Any], path: Path, globs: Sequence[str]
 ) -> Iterator[tuple[Path, Notice]]:
     for key, wanted in (holder.get("filter") or {}).items():
-        problems = _filter_problems(key.removeprefix("$."), _listed(wanted), globs)
-        if problem := next(filter(None, problems), None):
+        found = filter(None, _filter_problems(key.removeprefix("$."), _listed(wanted), globs))
+        if problem := max(found, key=lambda each: isinstance(each, Refusal), default=None):
             yield (*path, "filter", key), problem
 
 
 def _filter_problems(
     field: str, values: list[Any], globs: Sequence[str]
 ) -> Iterator[Notice | None]:
-    for glob in globs:
+    own = list(filter(_own_types, globs))
+    for glob in own:
         yield _field_problem(glob, field)
-    types = {each for glob in globs for each in _own_types(glob)}
+    types = {each for glob in own for each in _own_types(glob)}
+    may_be_custom = not own or len(own) < len(globs)
     for value in values:
         if isinstance(value, str) and _PATTERN.search(value):
             text = f"{shown(value)} is compared exactly, not as a pattern"
-            yield Notice("pattern_in_filter", text, "list the values instead")
-        elif types:
-            yield _value_problem(field, value, types)
+            is_name = field in _NAMES and not may_be_custom
+            kind = Refusal if is_name or _CERTAIN_PATTERN.fullmatch(value) else Notice
+            yield kind("pattern_in_filter", text, "list the values instead")
+        elif types and (problem := _value_problem(field, value, types)):
+            yield Notice(*problem) if may_be_custom else problem
 
 
 def _field_problem(glob: str, path: str) -> Notice | None:
@@ -131,7 +138,7 @@ def _field_problem(glob: str, path: str) -> Notice | None:
     if meant.endswith("name"):
         meant = next((name for name in _NAMES if name in fields), meant)
     text = f"{glob} has no field {shown(path)}"
-    return Notice("unknown_event_field", text, alternatives(meant, fields))
+    return Refusal("unknown_event_field", text, alternatives(meant, fields))
 
 
 def _misspelled_reason(value: str) -> str:
@@ -155,7 +162,7 @@ def _value_problem(field: str, value: Any, types: set[str]) -> Notice | None:
     if field == "reason" and types <= FAILURE_REASONS.keys():
         choices = {reason for each in types for reason in FAILURE_REASONS[each]}
     elif field == "reason" and (slip := _misspelled_reason(str(value))):
-        return _never(f"JobD never gives the reason {shown(value)}", slip)
+        return Notice("impossible_filter", f"JobD never gives the reason {shown(value)}", slip)
     if choices and value not in choices:
         text = f"{field} is never {shown(value)} in these events"
         return _never(text, alternatives(str(value), choices))
@@ -163,4 +170,4 @@ def _value_problem(field: str, value: Any, types: set[str]) -> Notice | None:
 
 
 def _never(text: str, remedy: str) -> Notice:
-    return Notice("impossible_filter", text, remedy)
+    return Refusal("impossible_filter", text, remedy)

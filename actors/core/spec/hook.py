@@ -15,7 +15,7 @@ from actors.core.spec.cache import never_cached
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
 from actors.core.spec.form import AS_WRITTEN, COMMON, SecretName, secret_name
-from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
+from actors.core.spec.ignored_codes import ignored_codes, refuse_certain, unknown_codes
 from actors.core.spec.job import job_from_mapping, job_warnings, read_job
 from actors.core.spec.kinds import (
     JSON,
@@ -210,6 +210,7 @@ def parse_hook(source: bytes, *, now_ms: int, name: str = "") -> HookSpec:
     problems.raise_if_any(place, "hook")
     assert hook is not None, "without a problem there is a hook"
     warnings = hook_warnings(document.value, place)
+    refuse_certain(warnings)
     return hook._replace(written=document.value, warnings=tuple(warnings))
 
 

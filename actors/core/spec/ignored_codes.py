@@ -1,13 +1,15 @@
-"""Read the key `ignore` of a written spec, and warn about its misspelt codes."""
+"""Read the key `ignore` of a written spec, and refuse the certain mistakes that it doesn't list."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from actors.core.spec.problems import Path, shown
 from actors.core.text.spelling import suggestion
-from actors.model.notice import Notice
+from actors.errors import InvalidSpec, Problem
+from actors.model.notice import Notice, Refusal
+from actors.model.spec_warning import SpecWarning
 
 
 def ignored_codes(written: Any) -> list[str]:
@@ -18,7 +20,19 @@ def ignored_codes(written: Any) -> list[str]:
 
 def refusal_text(code: str, cause: str, remedy: str) -> str:
     """Return the message of a refusal or a failure that `ignore` can lift."""
-    return f"{cause}; {remedy}; to allow this, add `ignore: [{code}]`"
+    separator = " To" if remedy.endswith("?") else "; to"
+    return f"{cause}; {remedy}{separator} allow this, add `ignore: [{code}]`"
+
+
+def refuse_certain(warnings: Iterable[SpecWarning], within: str = "$") -> None:
+    """Raise InvalidSpec for each `Refusal` that isn't ignored. `within` is the spec's own path."""
+    problems = [
+        Problem(within + each.path[1:], each.line, each.column, refusal_text(*each.notice))
+        for each in warnings
+        if isinstance(each.notice, Refusal) and not each.is_ignored
+    ]
+    if problems:
+        raise InvalidSpec(problems)
 
 
 def unknown_codes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:

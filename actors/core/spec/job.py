@@ -34,7 +34,7 @@ from actors.core.spec.files import check_files
 from actors.core.spec.foreign_keys import JOB_HINTS, PROGRAM_HINTS
 from actors.core.spec.form import ALSO, AS_WRITTEN, COMMON, UNREAD_ENV_FILE, SecretName
 from actors.core.spec.gpu_warnings import gpu_variable_warnings
-from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
+from actors.core.spec.ignored_codes import ignored_codes, refuse_certain, unknown_codes
 from actors.core.spec.interactive import check_interactive
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import Values
@@ -68,7 +68,7 @@ from actors.limits import CODE_BYTES, DURATION_MS, ENV_BYTES, SPEC_BYTES
 from actors.model.codec import encode
 from actors.model.gpu import GpuRequest
 from actors.model.labels import COPY_OF, without_original
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 from actors.model.resources import Resources
 from actors.model.spec import SAVE_GRACE_MS, Concurrency, JobSpec, NodeLost, Trigger
 from actors.model.spec_kind import in_long_form
@@ -95,6 +95,7 @@ _NOT_OF_BATCHES: Final = {
     "tasks": "it always has one task; raise the stream's concurrency or add partitions",
     "idempotency": "each batch is a separate job",
 }
+WITHOUT_ATTEMPTS: Final = "retry_without_attempts"
 _AT_ONCE: Final = Trigger()
 _ADD_CONTAINER: Final = "to run the image, add `type: container`"
 _ADD_SHELL: Final = "for a command line, write `shell: python train.py`"
@@ -120,17 +121,18 @@ def parse_job(
     Settings that are valid but probably mistakes are appended to `warnings`. Raises InvalidSpec
     with all problems and their positions, or TooLarge. `shares_code` says that the code of a
     function will be stored outside its spec. With `may_be_copy`, a printed spec keeps the label
-    that names its job, and the caller must remove it.
+    that names its job, and the caller must remove it. That caller also decides whether to refuse
+    the certain mistakes of a job that runs once.
     """
     written, reading = read_document(source, filename, AS_WRITTEN)
     job = in_long_form(written)
     spec = _accept(job, reading.problems, reading.place, now_ms, may_be_copy=may_be_copy)
     check_size(_without_shared_code(spec) if shares_code and not spec.trigger.defines else spec)
     if warnings is not None:
-        holes = unfilled_in_job(job) if may_have_templates(source) else ()
-        events = trigger_warnings(job.get("trigger"), ("trigger",))
-        found = chain(job_warnings(job), events, holes)
+        found = job_mistakes(job, has_templates=may_have_templates(source))
         warnings += placed_warnings(found, reading.place, spec.ignore)
+        if spec.trigger.defines or not (may_be_copy or COPY_OF in (job.get("labels") or ())):
+            refuse_certain(warnings)
     return spec
 
 
@@ -226,6 +228,12 @@ def check_size(spec: JobSpec) -> None:
         )
 
 
+def job_mistakes(obj: Values, *, has_templates: bool = True) -> Iterator[tuple[Path, Notice]]:
+    """Yield the mistakes of a valid job that stands alone, unlike a step."""
+    events = trigger_warnings(obj.get("trigger"), ("trigger",))
+    return chain(job_warnings(obj), events, unfilled_in_job(obj) if has_templates else ())
+
+
 def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
     """Yield settings that are valid but probably mistakes, such as `retry` without attempts."""
     is_server = isinstance(obj.get("trigger"), dict) and obj["trigger"].get("serve") is not None
@@ -255,7 +263,7 @@ def _has_line_in_cmd(obj: Values) -> bool:
 
 
 def _without_attempts(key: str) -> Notice:
-    return Notice("retry_without_attempts", "the job won't be retried", f"set {key}")
+    return Refusal(WITHOUT_ATTEMPTS, "the job won't be retried", f"set {key}")
 
 
 def read_job(

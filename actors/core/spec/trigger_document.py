@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import trigger_warnings
 from actors.core.spec.form import AS_WRITTEN, COMMON
-from actors.core.spec.ignored_codes import ignored_codes, unknown_codes
+from actors.core.spec.ignored_codes import ignored_codes, refuse_certain, unknown_codes
 from actors.core.spec.job import parse_job
 from actors.core.spec.kinds import NAME, Field, record, text
 from actors.core.spec.problems import TooManyProblemsError, placed_warnings, shown
@@ -140,6 +140,8 @@ def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:
     assert found is not None, "without a problem there is a trigger"
     pipeline = found.get("pipeline")
     mistakes = chain(trigger_warnings(value), unknown_codes(value))
+    warnings = placed_warnings(mistakes, place, ignored_codes(value))
+    refuse_certain(warnings)
     return TriggerSpec(
         found.get("events"),
         found.get("webhook"),
@@ -147,5 +149,5 @@ def parse_trigger(source: bytes, *, name: str = "") -> TriggerSpec:
         _HEADER.sub(lambda hole: hole.group().lower(), found.get("emits", "")),
         None,
         value,
-        warnings=tuple(placed_warnings(mistakes, place, ignored_codes(value))),
+        warnings=tuple(warnings),
     )

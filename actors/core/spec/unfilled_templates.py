@@ -1,4 +1,4 @@
-"""Warnings about templates that nothing fills in, so that a job would get them as plain text."""
+"""Find the templates that nothing fills in, so that a job would get them as plain text."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from actors.core.spec.problems import Path
 from actors.core.spec.upload_folders import UPLOAD_REMEDY, unfilled
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 
 _OF_PIPELINES: Final = re.compile(r"\$\{\s*(inputs?|steps?|event|webhook|item|run)\.[\w.-]+\s*\}")
 # Go templates such as {{.Name}} and {{end}} don't match: docker and kubectl take them as arguments.
@@ -41,9 +41,25 @@ def unfilled_in_job(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
         is_upload = (path[0], path[-1]) == ("artifacts", "to")
         remedy = UPLOAD_REMEDY if is_upload else "a job reads its input from $JOBD_INPUT"
         if path[0] not in _FILLED_IN_JOBS and (hole := _OF_PIPELINES.search(text)):
-            yield path, unfilled(hole[0], remedy)
+            yield path, unfilled(hole[0], remedy, is_certain=_is_only_value(path, text))
         elif found := _FOREIGN.search(text):
             yield path, _foreign(found[0], remedy)
+
+
+def _is_only_value(path: Path, text: str) -> bool:
+    """Return whether a text is neither prose nor code, where JavaScript has the same syntax."""
+    is_script = path[0] == "shell" or path == ("command",)
+    return path[0] != "description" and not is_script and "`" not in text
+
+
+def unfilled_in_schedule(inputs: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
+    """Yield the inputs of a pipeline's schedule that look like templates."""
+    for name, value in inputs.items():
+        if "${" in str(value):
+            kind = Refusal if _OF_PIPELINES.search(str(value)) else Notice
+            text = "a schedule's inputs aren't templates, so this text stays as it is"
+            remedy = "use a template such as ${run.date} in the steps instead"
+            yield (name,), kind("unfilled_template", text, remedy)
 
 
 def unfilled_in_step(step: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from actors.core.spec.problems import Path
 from actors.model.job_files import Upload
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 from actors.model.spec import JobSpec
 
 UPLOAD_REMEDY: Final = "to give each run its own folder, use $JOBD_DATE or $JOBD_JOB_ID"
@@ -49,9 +49,10 @@ def folder_of(upload: Upload, environment: Mapping[str, str], job_id: str, date:
     return _VARIABLE.sub(lambda found: values[found[1] or found[2]], upload.to)
 
 
-def unfilled(template: str, remedy: str) -> Notice:
-    """Return the warning about a template that reaches its job as plain text."""
-    return Notice("unfilled_template", f"{template} is not filled in here", remedy)
+def unfilled(template: str, remedy: str, *, is_certain: bool = True) -> Notice:
+    """Return the notice about a template that reaches its job as plain text."""
+    kind = Refusal if is_certain else Notice
+    return kind("unfilled_template", f"{template} is not filled in here", remedy)
 
 
 def upload_warnings(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:

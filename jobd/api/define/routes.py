@@ -17,13 +17,14 @@ from actors.core.records.source_text import with_source
 from actors.core.spec.document import read_document
 from actors.core.spec.form import AS_WRITTEN
 from actors.core.spec.hook import HookSpec, ignored_by_hook
+from actors.core.spec.ignored_codes import refuse_certain
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.view import View
 from actors.errors import Conflict, InvalidInput, InvalidSpec, Problem
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.spec_kind import kind_of_spec
-from actors.model.spec_warning import SpecWarning
+from actors.model.spec_warning import SpecWarning, marked
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
@@ -112,6 +113,8 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     """
     request, warnings = await _read(call)
     _check_scopes(call, request)
+    # A preview only warns about the pipeline that it starts, which may be saved first.
+    refuse_certain(marked(warnings, _ignored(request)))
     view, effects = call.gateway.view, list[DefinitionPut]()
     of_edit: list[SpecWarning] = []
 

@@ -10,14 +10,25 @@ from msgspec.structs import replace
 
 from actors.core.job import whole
 from actors.core.job.origin.copy import changed_copy
+from actors.core.spec.ignored_codes import refuse_certain
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.labels import COPY_OF, SWEPT, without_original
 from actors.model.spec import JobSpec
+from actors.model.spec_warning import SpecWarning
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call
+from jobd.api.routing.submitter import calling_job
 
 _ORIGINAL: Final = re.compile(rf"{re.escape(COPY_OF)}: \w+")
+
+
+def check_new_job(
+    call: Call[Any, Any], spec: JobSpec, warnings: list[SpecWarning], path: str = "$"
+) -> None:
+    """Raise InvalidSpec for a certain mistake, unless the job is a copy or a job submits it."""
+    if warnings and COPY_OF not in spec.labels and not calling_job(call):
+        refuse_certain(warnings, path)
 
 
 async def as_copy(call: Call[Any, Any], spec: JobSpec, original_id: str | None = None) -> JobSpec:

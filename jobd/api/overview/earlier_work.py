@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 
+import msgspec
+
 from actors import limits
 from actors.core.attention.earlier_defaults import (
     NAMED,
@@ -16,7 +18,7 @@ from actors.core.attention.earlier_defaults import (
 from actors.core.attention.item import Item
 from actors.core.dag.definition import current_plan
 from actors.core.pipeline_spec import pipeline_from_mapping, written_form
-from actors.core.spec import job_from_mapping
+from actors.core.spec import job_from_mapping, parse_job
 from actors.core.store.level import has_new_defaults
 from actors.core.store.view import View, walk
 from actors.errors import Busy, InvalidSpec, TooLarge
@@ -53,8 +55,10 @@ async def _is_refused(view: View, key: str) -> bool:
 
 def _has_new_problem(template: JobSpec) -> bool:
     """Return whether only a newer check refuses a job. A template may lack its input."""
-    read = partial(job_from_mapping, written_job(with_new_defaults(template)), now_ms=0)
-    return _fails(read) and not _fails(partial(read, is_stored=True))
+    written = written_job(with_new_defaults(template))
+    if _fails(partial(job_from_mapping, written, now_ms=0, is_stored=True)):
+        return False
+    return _fails(partial(parse_job, msgspec.json.encode(written), now_ms=0, warnings=[]))
 
 
 def _fails(read: Callable[[], object]) -> bool:

@@ -9,6 +9,7 @@ from actors.core.attention.runs_on import runs_on
 from actors.core.attention.standing import last_failure
 from actors.core.define.request import DefineRequest
 from actors.core.spec.hook import HookSpec, hook_schema, hook_warnings, ignored_by_hook, parse_hook
+from actors.core.spec.ignored_codes import refuse_certain
 from actors.core.store.view import Entry, View
 from actors.core.trigger.deliveries import backlog, webhook_id
 from actors.core.trigger.start import shortage
@@ -16,7 +17,7 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model import keys
 from actors.model.event import parse_event_id
 from actors.model.hook import Delivery, HookRecord
-from actors.model.spec_warning import SpecWarning
+from actors.model.spec_warning import SpecWarning, marked
 from actors.model.target import Target
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
@@ -101,11 +102,12 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     name = name_of(call.path("name"))
     spec = await read_hook(call)
     check_may_put_hook(call, spec)
+    warnings = await warnings_of_hook(call.gateway.view, spec)
+    refuse_certain(marked(warnings, ignored_by_hook(spec.written)))
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     revision, of_edit = await call.gateway.definitions.save(
         request, Expected(call.if_match, call.if_none_match)
     )
-    warnings = await warnings_of_hook(call.gateway.view, spec)
     warnings += of_edit + definition_warnings(call.gateway.view, keys.hook(name))
     found = places_of(warnings, ignored_by_hook(spec.written))
     stored = HookPut(name, revision, found, runs_on(call.gateway.view, request.key))

@@ -15,7 +15,7 @@ from actors.core.define.request import DefineRequest
 from actors.core.records.source_text import with_source
 from actors.core.registration import is_finished, registered_by
 from actors.core.server.status import find_server
-from actors.core.spec.ignored_codes import ignored_codes
+from actors.core.spec.ignored_codes import ignored_codes, refuse_certain
 from actors.core.spec.trigger_document import TriggerSpec, parse_trigger_or_job, trigger_schema
 from actors.core.store.view import Entry, View
 from actors.core.text.valid_names import valid_name
@@ -24,6 +24,7 @@ from actors.core.trigger.start import shortage
 from actors.model import keys
 from actors.model.event import event_id
 from actors.model.spec import Trigger
+from actors.model.spec_warning import marked
 from actors.model.trigger import EventSource, StreamSource, TriggerRecord
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
@@ -116,11 +117,12 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
         call.principal.check_defines()
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     warnings = await consumer_warnings(call.gateway, name, spec.stream, spec.template)
-    revision, of_edit = await call.gateway.definitions.save(
-        request, Expected(call.if_match, call.if_none_match)
-    )
     warnings += await with_pipeline_warnings(
         call.gateway.view, spec.warnings, spec.target, spec.events
+    )
+    refuse_certain(marked(warnings, spec.ignore))
+    revision, of_edit = await call.gateway.definitions.save(
+        request, Expected(call.if_match, call.if_none_match)
     )
     warnings += of_edit + definition_warnings(call.gateway.view, keys.trigger(name))
     place = runs_on(call.gateway.view, request.key)

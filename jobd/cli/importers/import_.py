@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from actors.core.text.amounts import count
+from actors.errors import InvalidSpec
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.given_input import read_argument
 from jobd.cli.base.output import note, note_problems
 
 if TYPE_CHECKING:
-    from jobd.cli.importers.imported import Imported
+    from actors.model.spec_warning import SpecWarning
+    from jobd.cli.importers.imported import Draft, Imported
 
 
 FORMATS: Final = ("crontab", "systemd", "k8s-cronjob", "cloud-run", "nomad", "github-actions")
@@ -48,7 +50,6 @@ def import_(format_: str, file: str, system: bool, timezone: str | None, saved: 
     78. An incomplete spec is printed as a draft, which is commented out.
     """
     from actors.core.spec.yaml_writer import as_yaml
-    from jobd.cli.importers.imported import Draft
 
     if system and format_ != "crontab":
         raise Failure("--system applies only to crontab", exit_code=USAGE)
@@ -57,7 +58,7 @@ def import_(format_: str, file: str, system: bool, timezone: str | None, saved: 
     if timezone is not None:
         _check_timezone(format_, timezone)
     made = _reader(format_, system, file, timezone, saved=saved)(read_argument(f"@{file}"))
-    checked = [Draft(spec, _problems(file, spec)) for spec in made.specs]
+    checked = [_checked(file, spec) for spec in made.specs]
     good = [spec for spec, problems in checked if not problems]
     click.echo(as_yaml(good), nl=False)
     for spec, problems in [*made.drafts, *checked]:
@@ -130,19 +131,41 @@ def _without_local_files(spec: dict[str, Any]) -> dict[str, Any]:
     return kept
 
 
-def _problems(file: str, spec: dict[str, Any]) -> list[str]:
-    """Validate a spec, and print and return its problems."""
-    from actors.core.pipeline_spec import pipeline_from_mapping
-    from actors.core.spec import job_from_mapping
-    from actors.errors import InvalidSpec
+def _checked(file: str, spec: dict[str, Any]) -> Draft:
+    """Validate a spec, and print its problems."""
+    from jobd.cli.importers.imported import Draft
 
-    now_ms = time.time_ns() // 1_000_000
     try:
-        if "jobs" in spec:
-            pipeline_from_mapping(_without_local_files(spec), now_ms=now_ms)
-        else:
-            job_from_mapping(_without_local_files(spec), now_ms=now_ms)
+        spec = _with_ignored_mistakes(spec)
+        _warnings(spec)
     except InvalidSpec as e:
         note_problems(f"{file}: {spec['name']}", [problem._asdict() for problem in e.problems])
-        return [f"{problem.path}: {problem.message}" for problem in e.problems]
-    return []
+        return Draft(spec, [f"{problem.path}: {problem.message}" for problem in e.problems])
+    return Draft(spec, [])
+
+
+def _with_ignored_mistakes(spec: dict[str, Any]) -> dict[str, Any]:
+    """Let a spec keep the certain mistakes of its source, and name them. Raises InvalidSpec."""
+    from actors.core.notice_codes.specs import REFUSALS
+    from actors.model.notice import Refusal
+
+    codes = dict.fromkeys(spec.get("ignore", ()))
+    for warning in _warnings(spec | {"ignore": [*codes, *REFUSALS]}):
+        if isinstance(warning.notice, Refusal):
+            note(f"{spec['name']}: {warning.path}: {warning.notice.line}")
+            codes[warning.notice.code] = None
+    return spec | {"ignore": list(codes)} if codes else spec
+
+
+def _warnings(spec: dict[str, Any]) -> Sequence[SpecWarning]:
+    """Return the warnings of a spec. Raises InvalidSpec."""
+    from actors.core.pipeline_spec import pipeline_from_mapping
+    from actors.core.spec import job_from_mapping
+    from actors.core.spec.job import job_mistakes
+    from actors.core.spec.problems import placed_warnings
+
+    now_ms, spec = time.time_ns() // 1_000_000, _without_local_files(spec)
+    if "jobs" in spec:
+        return pipeline_from_mapping(spec, now_ms=now_ms).warnings
+    job_from_mapping(spec, now_ms=now_ms)
+    return placed_warnings(job_mistakes(spec))

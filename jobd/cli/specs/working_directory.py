@@ -86,7 +86,7 @@ def _settled(session: Session, document: Document) -> Document:
     from jobd.client.started_files import check_spec_files  # a plain `run` needn't load it
 
     start = document.folder
-    check_spec_files(session.client.call, values, start)
+    check_spec_files(session.client.call, values, start, session.resumed)
     whole = map_inner_jobs(
         with_module_files(values, start),
         lambda job: _placed(session, job, start) if has_local_cwd(job) else job,

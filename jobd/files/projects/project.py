@@ -29,7 +29,7 @@ from actors.core.python.variables import (
     SETTINGS,
 )
 from actors.errors import InvalidInput
-from actors.model.notice import Notice
+from actors.model.notice import Notice, Refusal
 from jobd.files.cache_files import cache_of, save
 from jobd.files.projects.command_project import command_keys, without_copy
 from jobd.files.projects.declared_packages import file_to_build, listed_packages, with_own_packages
@@ -119,6 +119,8 @@ def with_project(
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
     packages = packages_of(folder, choices, is_command=is_command, may_be_none=continues)
+    if requirements_file(folder) not in ("uv.lock", _REQUIREMENTS) and not packages.is_locked:
+        _check_other_locks(folder, job)
     if not packages.is_locked and _CHOSEN_INDEX.isdisjoint(_variables_of(job)):
         warn_of_foreign_indexes(folder, packages)
     tables = tables_of(folder)
@@ -207,10 +209,7 @@ def _python_keys(packages: Packages, folder: Path) -> tuple[list[dict[str, str]]
 
 
 def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
-    """Return a job with the packages of `uv lock --script`, if its script has a lock file.
-
-    Nobody asked for that lock file, so a job that can't use it runs without, after a warning.
-    """
+    """Return a job with the packages of `uv lock --script`, if its script has a lock file."""
     script = script.absolute()
     if (
         not (lock := script.with_name(f"{script.name}.lock")).is_file()
@@ -219,14 +218,14 @@ def with_script_lock(job: dict[str, Any], script: Path) -> dict[str, Any]:
         return job
     if job.get("dependencies") or job.get("project"):
         cause = f"the job has other dependencies, which may conflict with {lock}"
-        _warn_of_unlocked(cause, "Declare them in the script, and run `uv lock --script`")
+        _refuse_unlocked(cause, "Declare them in the script, and run `uv lock --script`")
         return job
     from jobd.files.projects.locked_packages import locked_packages
 
     try:
         packages = locked_packages(lock, script)
     except InvalidInput as error:
-        _warn_of_unlocked(error.message, error.remedy or "Run `uv lock --script` again")
+        _refuse_unlocked(error.message, error.remedy or "Run `uv lock --script` again")
         return job
     keys: dict[str, Any] = {"dependencies": list(packages.requirements)}
     try:
@@ -252,9 +251,9 @@ def _script_keys(packages: Packages, job: dict[str, Any]) -> dict[str, Any]:
     return {"files": files, "environment": variables}
 
 
-def _warn_of_unlocked(cause: str, remedy: str) -> None:
+def _refuse_unlocked(cause: str, remedy: str) -> None:
     text = f"the script's locked versions are not used, because {cause}"
-    report_once(Notice("lock_not_used", text, remedy))
+    report_once(Refusal("lock_not_used", text, remedy))
 
 
 def with_defaults(job: dict[str, Any], keys: dict[str, Any]) -> dict[str, Any]:
@@ -301,12 +300,6 @@ def packages_of(
         )
     if not (is_listed or is_declared or may_be_none):
         _check_no_other_list(folder, is_command=is_command)
-    elif not is_listed and (
-        other := next(filter(Path.is_file, map(folder.joinpath, _OTHER_LOCKS)), None)
-    ):
-        text = f"the job doesn't get the versions in {other.name}"
-        remedy = f"export them to {_REQUIREMENTS}"
-        report_once(Notice("lock_not_used", text, remedy))
     if is_listed and not (is_command or extras):
         return listed_packages(folder / _REQUIREMENTS)
     if not is_command and not is_listed and file_to_build(folder):
@@ -315,6 +308,15 @@ def packages_of(
             remedy="Run `uv lock`, or run a command: `jobctl run --project . -- python SCRIPT`.",
         )
     return with_own_packages(folder, extras)
+
+
+def _check_other_locks(folder: Path, job: dict[str, Any]) -> None:
+    """Refuse the lock file of another tool, unless the job runs that tool itself."""
+    command = str([job.get(key) for key in ("shell", "cmd", "args")])
+    for name in _OTHER_LOCKS:
+        if (folder / name).is_file() and name.removesuffix(".lock") not in command:
+            text = f"the job doesn't get the versions in {name}"
+            report_once(Refusal("lock_not_used", text, f"export them to {_REQUIREMENTS}"))
 
 
 def _check_no_other_list(folder: Path, *, is_command: bool) -> None:

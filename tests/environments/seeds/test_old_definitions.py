@@ -85,7 +85,7 @@ def test_an_edit_is_noticed_in_a_definition_that_0_7_0_has_saved_and_printed(sit
     script.write_text("echo new")
     started = site.new("start", "a", "--follow", code=0)
     assert started.text == "old\n" and "yours differ: run.sh" in started.err
-    assert "[stored_copy_differs]" in site.new("diff", "-f", frozen).err
+    assert "ignore: [stored_copy_differs]" in site.new("diff", "-f", frozen).err
     printed.write_text(site.new("get", "a", "--spec", code=0).text)
     site.new("apply", "-f", printed, code=0)
     assert site.new("start", "a", "--follow", code=0).text == "new\n"

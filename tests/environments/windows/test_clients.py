@@ -55,7 +55,8 @@ def test_jobctl_runs_a_job_and_passes_on_its_output_and_exit_code(laptop):
 def test_the_arguments_of_a_job_are_not_expanded_on_the_laptop(laptop):
     (laptop.folder / "local.csv").touch()
     words = ["*.csv", "$JOBD_URL", "%JOBD_URL%", "~"]
-    assert laptop.run("jobctl", "run", "--", "echo", *words).split() == words
+    ignore = "--set=ignore=[unexpanded_variable]"
+    assert laptop.run("jobctl", "run", ignore, "--", "echo", *words).split() == words
 
 
 def test_ctrl_c_cancels_the_job(laptop):

@@ -76,6 +76,8 @@ class Reader:
         """
         assert 0 < len(steps) <= STEPS
         screens = [first := self.type(line)]
+        if first.status and f"`ignore: [{warning}]`" in first.text:
+            warning = ""  # this is a refusal
         assert warning in first.warnings if warning else first.status, f"no problem:\n{first}"
         for step in steps:
             screens.append(step(self, screens[-1]))

@@ -12,6 +12,7 @@ import pytest
 
 from actors.core.job import Ending
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT
+from jobd.cli.base.failure import INVALID_SPEC
 from tests.support.jobctl import InProcess
 from tests.support.payloads import github_push
 from tests.unit.cli.jobs import newest, spec_of, worker
@@ -87,19 +88,14 @@ def test_spec_file_and_all_its_problems(served: Facade, jobctl: InProcess, tmp_p
 
 
 @pytest.mark.slow
-def test_a_retry_that_tries_nothing_again_is_a_warning(
-    served: Facade, jobctl: InProcess, tmp_path: Path
-) -> None:
+def test_a_retry_that_tries_nothing_again_is_refused(jobctl: InProcess, tmp_path: Path) -> None:
     file = tmp_path / "job.yaml"
     job = "name: j\ntype: command\ncmd: 'true'\n"
     for key, value in (("retry", "{delay: 5s}"), ("on_failure", "{type: retry}")):
         file.write_text(f"{job}{key}: {value}\n")
-        ran = jobctl("job", "create", "-f", str(file), "-o", "name")
-        assert ran.out == f"job/{newest(served)}\n".encode()
-        advice = "the job won't be retried; set max_attempts [retry_without_attempts]"
-        warning = f"warning: $.{key}: {advice}\n"
-        assert ran.err == f"jobctl: {warning}"
-        assert jobctl("apply", "-f", str(file)).err.startswith(f"{file}:4:1: {warning}")
+        problem = f"{file}:4:1: $.{key}: the job won't be retried; set max_attempts;"
+        for command in ("job create", "apply"):
+            assert problem in jobctl(*command.split(), "-f", str(file), code=INVALID_SPEC).err
     file.write_text(f"{job}retry: {{delay: 5s, max_attempts: 1}}\n")
     assert jobctl("job", "create", "-f", str(file)).err == ""
 

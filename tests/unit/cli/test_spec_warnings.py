@@ -1,4 +1,4 @@
-"""A definition that can never fire, or that relies on a shell, is accepted with a warning."""
+"""A spec that can't do what it says is refused, and a doubtful one only gets a warning."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from jobd.cli.specs.documents import Document, is_valid
+from jobd.cli.specs.documents import Document, findings, is_valid
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
@@ -36,8 +36,6 @@ def warnings_of(spec: str, capfd: pytest.CaptureFixture[str]) -> list[str]:
         (f"{HOOK}on: jobd:job:failure", "did you mean jobd:job:failed?"),
         (f"{HOOK}on: [a, jobd:job:succeeded]", "did you mean jobd:job:completed?"),
         (f"{HOOK}on: {{type: jobd:run:failed}}", "did you mean jobd:pipeline:failed?"),
-        (f"{HOOK}on: jobd.job.failed", "did you mean jobd:job:failed?"),
-        (f"{HOOK}on: job:failed", "did you mean jobd:job:failed?"),
         (f"{HOOK}on: jobd:jobs:*", "did you mean jobd:job:*?"),
         (f"{JOB}trigger: {{event: jobd:node:lots}}", "did you mean jobd:node:lost?"),
         (f"{PIPELINE}trigger: {{event: jobd:job:done}}", "did you mean jobd:job:completed?"),
@@ -53,7 +51,6 @@ def warnings_of(spec: str, capfd: pytest.CaptureFixture[str]) -> list[str]:
         (FAILED + "{reason: timed_out}", "did you mean timeout?"),
         (FAILED + "{reason: [exit, out_of_memory]}", "is never"),
         (f"{HOOK}on: jobd:pipeline:failed\nfilter: {{reason: timed_out}}", "did you mean timeout?"),
-        (f"{HOOK}on: jobd:step:*\nfilter: {{reason: timed_out}}", "did you mean timeout?"),
         (FAILED + "{name: 7}", "is text"),
         (FAILED + "{job: backup}", "is an id"),
         (f"name: a\nemit: b\n{WEBHOOK}", "not as a pattern"),
@@ -65,13 +62,45 @@ def warnings_of(spec: str, capfd: pytest.CaptureFixture[str]) -> list[str]:
         (f"{NEEDS_DAY}trigger: {{event: a}}", 'the input "day"'),
         (JOB + "environment: {DEST: '${HOME}/backup'}", "${HOME} is not expanded"),
         (JOB + "environment: {PATH: '/usr/bin:$PATH'}", "$PATH is not expanded"),
-        (JOB + "environment: {A: '${a:-1}'}", "${a:-1} is not expanded"),
         (JOB + "environment: {A: 'db-$(date +%F)'}", "$(date +%F) is not expanded"),
+        (JOB + "args: [--file=$HOME/a.tar]", "$HOME is not expanded"),
+        (JOB + "args: [-cf, dump-$JOBD_DATE.tar]", "$JOBD_DATE is not expanded"),
+        (JOB + "environment: {OUT: '${JOBD_CHECKPOINT}/a'}", "is not expanded"),
+        ("name: a\ncmd: rsync\nargs: [-e, ssh, a, ~/backups/]", "~ is not expanded"),
+        ("name: a\ncmd: sh\nargs: [a.sh, 'on $JOBD_DATE']", "$JOBD_DATE is not expanded"),
+        (JOB + "args: ['${inputs.day}']", "is not filled in"),
+        (f"{PIPELINE}schedule: {{cron: '@daily', inputs: {{a: '${{run.date}}'}}}}", "templates"),
+        (JOB + "retry: {delay: 1s}", "won't be retried"),
+        (PIPELINE + "defaults: {retry: {delay: 1s}}", "won't be retried"),
+    ],
+)
+def test_a_certain_mistake_is_refused_unless_its_spec_ignores_it(
+    spec: str, expected: str, capfd: pytest.CaptureFixture[str]
+) -> None:
+    (problem,), _ = findings(Document("f.yaml", 1, spec.encode()))
+    assert expected in problem.message and problem.line
+    assert warnings_of(f"{spec}\n{problem.message.split('`')[-2]}", capfd) == []
+
+
+@pytest.mark.parametrize(
+    ("spec", "expected"),
+    [
+        (f"{HOOK}on: jobd.job.failed", "did you mean jobd:job:failed?"),
+        (f"{HOOK}on: job:failed", "did you mean jobd:job:failed?"),
+        (f"{HOOK}on: jobd:step:*\nfilter: {{reason: timed_out}}", "did you mean timeout?"),
+        (JOB + "environment: {A: '${a:-1}'}", "${a:-1} is not expanded"),
         (JOB + "environment: {A: '$(POD_NAME)'}", "$(POD_NAME) "),
         (JOB + "environment: {A: ~/backup}", "~ is not expanded"),
-        (JOB + "args: [--file=$HOME/a.tar]", "$HOME is not expanded"),
         ("name: p\njobs: {s: {type: command, cmd: x, environment: {A: $B}}}", "$B is not"),
         ("name: a\non: a\njob: {name: a, type: command, cmd: x, environment: {A: $B}}", "$B is"),
+        (f"{HOOK}on: [a, jobd:job:failed]\nfilter: {{reason: [exit, late]}}", "is never"),
+        (f"{HOOK}on: login\nfilter: {{user: 'auth0|42'}}", "not as a pattern"),
+        (f"{HOOK}on: renewed\nfilter: {{domain: '*.example.com'}}", "not as a pattern"),
+        (JOB + "environment: {PASSWORD: pa$SWORD}", "$SWORD is not expanded"),
+        ("name: a\ncmd: grep\nargs: [$HOME, a.sh]", "$HOME is not expanded"),
+        ("name: a\ncmd: node\nargs: [-e, 'a.map(item => `${item.id}`)']", "is not filled in"),
+        (JOB + "description: Takes ${inputs.day} from its pipeline", "is not filled in"),
+        (f"{PIPELINE}schedule: {{cron: '@daily', inputs: {{a: '${{name}}!'}}}}", "templates"),
     ],
 )
 def test_a_probable_mistake_gets_one_warning(
@@ -97,6 +126,12 @@ def test_a_probable_mistake_gets_one_warning(
         NEEDS_DAY.replace("{}", "{default: 1}") + "schedule: '@daily'",
         NEEDS_DAY.replace("day", "event") + "trigger: {event: a}",
         JOB + "environment: {A: '$2b$10$Nq9', B: pa$$WORD, C: '^a$', D: $5, E: ~1.2}",
+        "name: a\ncmd: ssh\nargs: [-i, ~/.ssh/key, nas, ls, ~/backups/$JOBD_DATE]",
+        "name: a\ncmd: scp\nargs: [-i, ~/.ssh/key, a, 'nas:~/backups/']",
+        "name: a\ncmd: timeout\nargs: ['5', sh, -c, 'touch ~/$JOBD_DATE']",
+        "name: a\ncmd: envsubst\nargs: [$JOBD_DATE]",
+        "name: a\ncmd: parallel\nargs: ['gzip < {} > $JOBD_CHECKPOINT/{}', ':::', a]",
+        "name: p\ndefaults: {retry: {delay: 1s}}\njobs: {a: {cmd: a}, b: {cmd: b, retry: 3}}",
         "name: a\ntype: command\ncmd: bash\nargs: [-ec, $HOME/run]",
         "name: p\njobs: {s: {type: command, cmd: x, map: {over: [1]}, args: ['${item}']}}",
     ],
@@ -106,20 +141,15 @@ def test_a_correct_spec_gets_no_warning(spec: str, capfd: pytest.CaptureFixture[
 
 
 @pytest.mark.slow
-def test_apply_and_the_api_repeat_the_warnings(
+def test_a_hook_and_its_pipeline_can_change_in_one_apply(
     served: Facade, jobctl: InProcess, tmp_path: Path
 ) -> None:
-    file = tmp_path / "f.yaml"
-    file.write_text(NEEDS_DAY)
+    file, hook = tmp_path / "f.yaml", "\n---\nname: a\npipeline: p\non: a"
+    file.write_text(NEEDS_DAY + hook)
+    assert "ignore: [missing_input]" in jobctl("apply", "-f", str(file)).err
+    assert served.api("GET", "/hooks/a").status == 404
+    file.write_text(NEEDS_DAY.replace("{}", "{default: 1}") + hook)
     jobctl("apply", "-f", str(file), code=0)
-    for noun, key in (("hook", "on"), ("trigger", "event")):
-        file.write_text(f"name: a\npipeline: p\n{key}: jobd:job:failure")
-        ran = jobctl("apply", "-f", str(file), code=0)
-        assert ran.err.count("f.yaml:3:1") == ran.err.count('the input "day"') == 1
-        assert len(served.api("GET", f"/{noun}s/a").json["warnings"]) == 2
-    job = {"name": "a", "type": "command", "cmd": "x", "trigger": {"event": "jobd:job:failure"}}
-    (warning,) = served.api("POST", "/jobs/plan", job).json["warnings"]
-    assert warning["path"] == "$.trigger.event"
 
 
 @pytest.mark.parametrize("kind", ["pipeline", "hook", "schedule"])

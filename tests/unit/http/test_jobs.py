@@ -299,13 +299,13 @@ def test_batch_is_valid_as_a_whole_or_refused(served: Facade) -> None:
 
 
 def test_what_is_hardly_meant_is_said_wherever_a_spec_is_taken(served: Facade) -> None:
-    spec = {"name": "a", "type": "command", "cmd": "true", "retry": {"delay": "1s"}}
+    spec = {"name": "a", "type": "command", "cmd": "true", "environment": {"A": "$B"}}
     recurring = spec | {"trigger": {"every": "1h"}}
     single = served.api("POST", "/jobs", spec).json["warnings"]
     (item,) = served.api("POST", "/jobs/batch", {"jobs": [spec]}).json["items"]
     put = served.api("PUT", "/schedules/a", recurring).json["warnings"]
     for (warning,) in (single, item["warnings"], put):
-        assert (warning["path"], "max_attempts" in warning["message"]) == ("$.retry", True)
+        assert (warning["path"], "$B" in warning["message"]) == ("$.environment.A", True)
     assert served.api("GET", "/schedules/a").json["warnings"] == []
 
 

@@ -37,7 +37,7 @@ def stored(served: Facade, answer: Answer) -> Any:
 def test_a_known_base_changes_no_verdict(served):
     inputs = ["[2]", "null", '["a"]', '{"a":1,"a":2}', "1e999", "9" * 30, "[" * 40 + "]" * 40]
     for i, text in enumerate([*inputs, '"\\ud800"', '1, "input": 2', '1, "priority": 2']):
-        spec = TYPED | {"name": f"job-{i}", "retry": {}, "input": 0}
+        spec = TYPED | {"name": f"job-{i}", "environment": {"A": "$B"}, "input": 0}
         body = (json.dumps(spec).removesuffix("0}") + text + "}").encode()
         first = post(served, body)
         base_of(served, spec)

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from jobd.cli.importers.import_ import _problems, _reader
+from jobd.cli.importers.import_ import _checked, _reader
 
 WORKFLOW = "on: workflow_dispatch\njobs:\n  build:\n    steps:\n      - run: {}\n"
 CLOUD_RUN = """
@@ -72,7 +72,7 @@ def test_a_cloud_run_job_becomes_a_saved_job():
     text = CLOUD_RUN.replace("{image: train}", '{image: train, args: ["${inputs.a}"]}')
     (spec,) = _reader("cloud-run", False, saved=True)(text.encode()).specs
     assert (spec["trigger"], spec["command"]) == ("manual", ["${inputs.a}"])
-    assert not _problems("-", spec)
+    assert not _checked("-", spec).problems
     assert "--saved" in report("cloud-run", text)
 
 

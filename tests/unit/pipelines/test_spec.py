@@ -272,11 +272,11 @@ def test_a_step_with_more_wrong_than_anyone_reads_is_refused() -> None:
 
 
 def test_a_pipeline_may_have_more_warnings_than_are_told() -> None:
-    step = {"type": "command", "cmd": "x", "retry": {"delay": "5s"}}
+    step = {"type": "command", "cmd": "x", "environment": {"A": "$B"}}
     jobs = {f"s{i}": step for i in range(SPEC_PROBLEMS + 1)}
     warnings = pipeline_from_mapping({"name": "x", "jobs": jobs}, now_ms=0).warnings
     assert len(warnings) == SPEC_PROBLEMS
-    assert warnings[0].path == "$.jobs.s0.retry"
+    assert warnings[0].path == "$.jobs.s0.environment.A"
 
 
 def test_a_volume_that_no_node_finds_is_warned_of() -> None:

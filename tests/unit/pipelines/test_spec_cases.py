@@ -167,7 +167,7 @@ def test_wrong_files_of_a_pipeline_and_its_step(shared, own, path, words):
         "an absolute one": (CONTAINER | {"volumes": [{"source": "/a", "target": "/a"}]}, {}, []),
         "a template in a schedule": (
             JOB,
-            {"schedule": DAILY | {"inputs": {"n": "${run.date}"}}},
+            {"schedule": DAILY | {"inputs": {"n": "${day}"}}},
             ["unfilled_template"],
         ),
         "a time that has come": (JOB, {"trigger": {"at": "1970-01-01T00:00:00Z"}}, ["past_time"]),

@@ -18,6 +18,7 @@ import pytest
 
 import jobd
 from actors.core.notice_codes import clients, downloads, sending
+from actors.core.notice_codes.specs import REFUSALS
 from actors.errors import Unavailable
 from actors.model.codec import SCHEMA
 from jobd.cli.base.hold import wants_hold
@@ -138,7 +139,6 @@ ROWS = {
         {".gitignore": "w", "w": "", "link": lambda path: path.symlink_to("w")}, FOLDER
     ),
     "local_source_not_followed": Sent({"requirements.txt": "six @ file:///gone/six"}, PROJECT),
-    "lock_not_used": Sent({PYPROJECT: ABOUT, "pdm.lock": ""}, PROJECT),
     "missing_output_folder": Sent(
         {".gitignore": "out", "out/a/w": ""},
         FOLDER | {"cmd": "date >out/a/w", "artifacts": ["out"]},
@@ -155,13 +155,13 @@ ROWS = {
     ),
     "python_version_not_followed": Sent(LISTED | {".python-version": "pypy"}, PROJECT),
     "resume_keeps_python": Scene(BOTH, has_spec=True),
-    "stored_copy_differs": Scene(BOTH, has_spec=True),
     "unreadable_git_index": Sent({".git": "gitdir: ../gone", "a": ""}, FOLDER),
     "uv_setting_not_followed": Sent({PYPROJECT: f"{ABOUT}[tool.uv]\noffline = true"}, PROJECT),
     "volume_named_like_folder": Sent(
         {"models/a": ""}, CONTAINER | {"volumes": ["models:/m"]}, in_python=False
     ),
     "volume_on_other_machine": Command("run -d --image alpine -v {here}:/m", takes_ignore=True),
+    "stored_copy_differs": Scene(BOTH, has_spec=True),
     "windows_line_endings": Sent({"a.sh": "true\r\n"}, FOLDER),
     # Downloads
     "download_conflict": Scene(BOTH, has_spec=True),
@@ -253,7 +253,8 @@ def submit_in_python(served, caplog, file):
 
 
 def test_every_code_has_a_row():
-    differing = sorted(ROWS.keys() ^ {*sending.CODES, *downloads.CODES, *clients.CODES})
+    codes = {*sending.CODES, *downloads.CODES, *clients.CODES}
+    differing = sorted((ROWS.keys() - REFUSALS) ^ codes)
     assert not differing, (
         f"Add or remove {differing} in ROWS in tests/unit/rules/test_client_notices.py."
     )

@@ -48,7 +48,7 @@ pytestmark = pytest.mark.slow
 OF_SPEC, OF_SUPERVISOR = "unexpanded_variable", "process_out_of_memory"
 OF_FOLDER = ("workspace_files_replaced", "unmatched_artifacts")
 CODES = (OF_SPEC, OF_SUPERVISOR, *OF_FOLDER)
-DOUBTFUL = {"environment": {"DATA": "$HOME/data"}}
+DOUBTFUL = {"environment": {"DATA": "$DISK/data"}}
 
 
 def edit(site):

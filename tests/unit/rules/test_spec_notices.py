@@ -67,7 +67,6 @@ PLACED = (*ALONE, *STEPS, "hook")  # a broadcast has no placement
 CONTAINER = {"name": "a", "type": "container", "image": "alpine"}
 POD = CONTAINER | {"placement": {"pool": "big"}, "cwd": "/app"}
 SCRIPT = {"name": "a", "type": "js"}
-NEEDS_DAY = {"inputs": {"properties": {"day": {}}, "required": ["day"]}}
 WEBHOOK = {"name": "a", "webhook": {"url": "https://example.com"}, "on": "jobd:job:failed"}
 ORDERS = {"trigger": {"stream": {"topic": "orders"}}}
 REUSED_GPU = {"reuse": True, "resources": {"gpu": 1}}
@@ -350,9 +349,6 @@ ROWS = {
         [OTHER_PIPELINE, ("PUT /schedules/a", NIGHTLY)],
     ),
     "changed_dataset": resume(READS_ROWS, READS_ROWS, [dataset(A)], [dataset(B)]),
-    "constant_condition": document(
-        PIPELINE, pipeline(**{"finally": {"f": JOB | {"if": "run.state == 'failure'"}}})
-    ),
     "doubtful_input": document(PIPELINE, pipeline(jobs=TYPED_STEPS)),
     "doubtful_sign_ins": [Case("provider", demoting_rule, ("http",), has_spec=False)],
     "dropped_input": [*start(MANUAL, "triggers"), *start(NIGHTLY, "schedules")],
@@ -364,17 +360,8 @@ ROWS = {
     "foreign_template": anywhere(environment={"DAY": "{{ ds }}"}),
     "gpu_variable": anywhere(environment={"CUDA_VISIBLE_DEVICES": "1"}, **GPU),
     "ignored_in_pool": job(JOB | {"placement": {"pool": "big"}, "preempt": True}, PLACED),
-    "impossible_event": trigger("jobd:job:failure"),
-    "impossible_filter": trigger("jobd:job:failed", filter={"exit_code": "1"}),
+    "impossible_event": trigger("job:failed"),
     "missing_function": job(SCRIPT | {"code": "export function start() {}"}, SAVED),
-    "missing_input": [
-        *document(PIPELINE, pipeline(schedule="@daily", **NEEDS_DAY)),
-        *document(
-            HOOK,
-            {"name": "a", "on": "a", "pipeline": "b"},
-            [("PUT /pipelines/b", pipeline(name="b", **NEEDS_DAY))],
-        ),
-    ],
     "missing_program": [
         *document(
             SAVE,
@@ -410,7 +397,6 @@ ROWS = {
     "outdated_spec": retry(of_saved_job(MANUAL), MANUAL | {"cmd": "false"}),
     "partial_copy": retry(with_partial_copies, flags=["resume", "older_copy"]),
     "past_time": document(PIPELINE, pipeline(trigger={"at": "2020-01-01T00:00:00Z"})),
-    "pattern_in_filter": trigger("jobd:job:failed", filter={"name": "backup-*"}),
     "relative_volume": document(
         PIPELINE, pipeline(CONTAINER | {"volumes": ["./data:/data"]}), clients=("http", "python")
     ),
@@ -423,10 +409,6 @@ ROWS = {
         *third_edit(SUBMIT, lambda event: JOB | {"trigger": {"event": event}}),
     ],
     "line_in_cmd": job({"name": "a", "type": "command", "cmd": "python backup.py --full"}),
-    "retry_without_attempts": [
-        *anywhere(retry={"delay": "1s"}),
-        *job({"pipeline": "b", "retry": {"delay": "1s"}}, ("step", "pipeline"), [OTHER_PIPELINE]),
-    ],
     "risky_template": [
         *document(PIPELINE, RISKY, [("POST /tokens", {"name": "t", "only": ["pipeline/a"]})]),
         *grant("pipeline/a", [("PUT /pipelines/a", RISKY)], has_spec=True),
@@ -437,17 +419,12 @@ ROWS = {
     "syntax_error": in_jobctl("apply", FUNCTION | {"code": "def f(:", "trigger": "manual"}),
     "taken_name": in_jobctl("plan", pipeline(schedule="@daily"), [("POST /jobs", NIGHTLY)]),
     "uncollected_artifacts": job(POD | {"artifacts": ["out"]}, PLACED),
-    "unexpanded_variable": anywhere(environment={"DATA": "$HOME/data"}),
-    "unfilled_template": [
-        *anywhere(artifacts=[{"path": "out", "to": "s3://bucket/$DAY/"}]),
-        *document(PIPELINE, pipeline(schedule={"cron": "@daily", "inputs": {"a": "${run.date}"}})),
-    ],
+    "unexpanded_variable": anywhere(environment={"DATA": "$DISK/data"}),
     "unkept_folder": job(POD | {"checkpoint": {"folder": True}}, PLACED),
     "unknown_code": [
         case._replace(provoke=partial(with_misspelt_code, case.provoke))
         for case in (*job(JOB, function={"priority": 1}), *trigger("a"))
     ],
-    "unknown_event_field": trigger("jobd:pipeline:failed", filter={"name": "a"}),
     "unmanaged_container": job(JOB | {"cmd": "docker", "args": ["run", "alpine"]}),
     "unnamed_compose_project": job(JOB | {"cmd": "docker", "args": ["compose", "up"]}),
     "unnamed_results": job(JOB | {"checkpoint": {"folder": True, "copy_every": "10m"}}, ALONE),
@@ -531,7 +508,7 @@ def _cases():
 
 
 def test_each_code_has_a_row():
-    differing = sorted(ROWS.keys() ^ {*specs.CODES, *deploys.CODES})
+    differing = sorted((ROWS.keys() - specs.REFUSALS) ^ {*specs.CODES, *deploys.CODES})
     assert not differing, (
         f"Add or remove {differing} in ROWS in tests/unit/rules/test_spec_notices.py."
     )
@@ -596,7 +573,6 @@ def test_an_ordinary_definition_has_no_warning(clients, spec):
         ("--notify -- true", "--notify: nobody"),
         ("-e A=$B -- true", "--env A: $B is not"),
         ("-f job.json -e C=1", "$.environment.A: $B is not"),
-        ("--set retry.delay=1s -- true", "$.retry: the job won't"),
         ("-- docker run alpine", "JobD can't stop"),
         ("--sweep n=1,2,3 --gpu 1 -- echo {n}", "--gpu: the job will wait"),
     ],

@@ -21,7 +21,7 @@ import yaml
 
 from actors.core.files.listing import digest_of, read_listing
 from actors.core.spec.job_types import JOB_TYPES
-from actors.errors import Conflict
+from actors.errors import Conflict, InvalidInput
 from actors.limits import SPEC_BYTES
 from actors.model.codec import SCHEMA
 from jobd.client import Client
@@ -236,7 +236,7 @@ def test_every_type_of_job_has_cases():
 
 
 @pytest.mark.parametrize("files", ["file", "folder", "project", "build", "script"])
-def test_a_file_with_a_path_and_a_stored_copy_names_the_key_to_delete(desk, files, caplog):
+def test_a_file_with_a_path_and_a_stored_copy_names_the_key_to_delete(desk, files):
     desk.save(files)
     file = desk.top / "project" / "frozen.log"
     desk.use_machine("pc")
@@ -247,11 +247,11 @@ def test_a_file_with_a_path_and_a_stored_copy_names_the_key_to_delete(desk, file
     desk.edit()
     key = "code" if files == "script" else "set"
     for command in commands:
-        assert_warning(ran := desk.ok(*command.split(), "-f", file), True)
-        assert f"delete `{key}`" in ran.err
-    with desk.client() as client:
+        ran = desk.jobctl(*command.split(), "-f", str(file))
+        assert ran.code and f"delete `{key}`" in ran.err and "main.py" in ran.err
+    with desk.client() as client, pytest.raises(InvalidInput, match="stored copy"):
         client.triggers.put("work", file)
-    assert ("[stored_copy_differs]" in caplog.text, desk.saved_version()) == (True, OLD)
+    assert desk.saved_version() == OLD
     file.write_text(f"{file.read_text()}ignore: [stored_copy_differs]\n")
     assert_warning(desk.ok("apply", "-f", file), False)
     spec = yaml.safe_load(file.read_text())
