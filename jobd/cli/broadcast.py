@@ -24,7 +24,6 @@ from jobd.cli.base.output import (
     age,
     cell,
     item_lines,
-    note,
     note_warnings,
     output_option,
     print_items,
@@ -38,6 +37,7 @@ from jobd.cli.base.remarks import is_watched, say_changed, say_done
 from jobd.cli.base.screen_reads import printed_id
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.jobs.follow import poll
 from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.leaving import staying_with
@@ -169,12 +169,10 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
 @pass_session
 def list_(session: Session, /, form: str, **query: Any) -> None:
     """List broadcasts, newest first."""
-    body = session.client.call(Ops.list_broadcasts(**query))
+    body = read_list(session.client, Ops.list_broadcasts(**query), form)
     print_items(
         form, body, kind="broadcast", columns=_COLUMNS, wide=_WIDE, key="group_id", layout=_LAYOUT
     )
-    if body["next_cursor"] and form in ("table", "wide"):
-        note(f"jobctl: there are more results; continue with --cursor {body['next_cursor']}")
 
 
 def logs(

@@ -22,6 +22,7 @@ from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import cell, note, output_option, print_items, print_lines
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.short_ids import SUBJECT_NOUNS, full_subject
 
@@ -106,7 +107,9 @@ def list_events(
     """List events, oldest first."""
     subject = session.client.run(full_subject(subject))
     asked: dict[str, Any] = {"types": types, "subject": subject, "filter": filters}
-    body = session.client.call(Ops.list_events(**asked, after=after, limit=limit))
+    body = read_list(
+        session.client, Ops.list_events(**asked, after=after, limit=limit), form, cursor="after"
+    )
     print_events(form, body)
 
 

@@ -21,6 +21,7 @@ from jobd.cli.base.options import (
 from jobd.cli.base.output import output_option, print_items
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
 
@@ -96,12 +97,12 @@ def list_values(
     if namespace is None:
         if prefix:
             raise click.UsageError("--prefix needs a NAMESPACE")
-        body = session.client.call(Ops.list_namespaces(limit=limit, cursor=cursor))
+        body = read_list(session.client, Ops.list_namespaces(limit=limit, cursor=cursor), form)
         layout = Layout(empty=_LAYOUT.empty, create=_LAYOUT.create)
         print_items(form, body, kind="kv", columns=_NAMESPACES, key="name", layout=layout)
         return
-    body = session.client.call(
-        Ops.list_values(namespace, prefix=prefix, limit=limit, cursor=cursor)
+    body = read_list(
+        session.client, Ops.list_values(namespace, prefix=prefix, limit=limit, cursor=cursor), form
     )
     print_items(form, body, kind=f"kv/{namespace}", columns=_KEYS, key="key", layout=_LAYOUT)
 

@@ -6,13 +6,11 @@ so it needs the same scope as anywhere else, and works while the actor's node is
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import Any, TypeVar
 
 from actors import addresses
-from actors.errors import ActorUnavailable, AskTimeout, Conflict, JobdError
+from actors.errors import ActorUnavailable, AskTimeout, Conflict
 from actors.model.ids import short_id
-from actors.model.notice import Notice
 from actors.model.reports import (
     GpusReport,
     PartitionReport,
@@ -35,7 +33,6 @@ from jobd.client.jobs import JobLike
 from jobd.client.node_actor import PLANS, NodeActor, Site
 from jobd.client.streams import Records
 from jobd.client.verb import verb
-from jobd.notices import report
 
 C = TypeVar("C")
 
@@ -210,12 +207,7 @@ class GpusHandle(NodeActor[C]):
     @verb
     def pause(self, duration: str | None = None) -> Flow[GpuPause]:
         """Free the node's GPUs for a duration such as `3h`, or until you resume."""
-        pause: GpuPause = yield from PLANS.pause_gpus(self.node, duration=duration)
-        with suppress(JobdError):  # the pause itself works while the node is down
-            if not (yield from _report(self)).cards:
-                text = f"the node {pause.node_name} has no GPU, so its pause frees nothing"
-                report(Notice("no_gpu_to_pause", text, "pause the node that has the GPU"))
-        return pause
+        return PLANS.pause_gpus(self.node, duration=duration)
 
     @verb
     def resume(self) -> Flow[GpuPause]:

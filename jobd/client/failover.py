@@ -24,7 +24,7 @@ from jobd.client.job_context import worker_token
 from jobd.client.local_network import LocalNetwork
 from jobd.client.old_node import OldNodes
 from jobd.client.operation import Operation, json_body
-from jobd.client.troubles import Troubles, unused_url_part
+from jobd.client.troubles import Troubles
 from jobd.discovery.choice import GIVEN, Found
 from jobd.discovery.places import is_direct, is_url, others_of
 
@@ -83,9 +83,7 @@ class Nodes:
         if url not in self.roots and urlsplit(url).path:
             from jobd.transport.api_root import api_root
 
-            root = self.roots[url] = api_root(url, self.token, self.found.ca, timeout_s)
-            if root != url:
-                self.troubles.once("path", unused_url_part("path", root))
+            self.roots[url] = api_root(url, self.token, self.found.ca, timeout_s)
         return self.roots.get(url, url)
 
     def greeting(self, place: str) -> ClientRequest | None:

@@ -14,12 +14,6 @@ def waiting_for_cluster(text: str) -> Notice:
     return Notice("cluster_unavailable", text, "if this lasts, check it with `jobctl status`")
 
 
-def unused_url_part(part: str, used_url: str) -> Notice:
-    """Say that a client leaves out a part of the URL that it was given."""
-    text = f"ignoring the URL's {part}, and using {used_url}"
-    return Notice("unused_url_part", text, "give that URL instead")
-
-
 class Troubles:
     """Logs notices. `jobctl` has a subclass that prints them."""
 

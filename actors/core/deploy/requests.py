@@ -20,10 +20,10 @@ from actors import limits
 from actors.core.deploy.contents import Contents
 from actors.core.deploy.definitions import store
 from actors.core.deploy.gpu_functions import unshared_workers
-from actors.core.deploy.notices import judged, warned
+from actors.core.deploy.notices import warned
 from actors.core.deploy.records import last_number, stored_app, with_current, write
 from actors.core.deploy.worker_starts import forget_starts
-from actors.core.job.apps.deployed import code_of, find_app, unchecked_deploy
+from actors.core.job.apps.deployed import find_app, unchecked_deploy
 from actors.core.job.work import put
 from actors.core.places.records import check_deployable
 from actors.core.places.syntax import syntax_of_app
@@ -37,7 +37,6 @@ from actors.model.added_keys import missing_keys
 from actors.model.app import Version
 from actors.model.codec import SCHEMA
 from actors.model.deploy import Deploy
-from actors.model.notice import Notice
 from actors.model.origin import Origin
 from actors.model.saved_place import NO_SAVER, Saver
 
@@ -150,14 +149,7 @@ def roll_back(
     later = (each.version for each in old.versions if each.version > kept.version)
     if kept.version not in old.undone:
         old = replace(old, undone=(*later, *old.undone))
-    app, warnings = with_current(old, again), []
-    if dropped := unchecked_deploy(view, name):
-        text = f"the unchecked version {dropped.version.version} was discarded"
-        warnings.append(Notice("discarded_deploy", text, "deploy it again if you need it"))
-    if contents.code.definitions is None and code_of(view, old).definitions:
-        text = f"version {number} recorded no classes or schedules, so those stay as they are"
-        remedy = "to restore them too, deploy that version's code"
-        warnings.append(Notice("unrestored_definitions", text, remedy))
+    app = with_current(old, again)
     deploy = Deploy(
         version=app.versions[0],
         state="storing",
@@ -165,7 +157,6 @@ def roll_back(
         undoes=old.digest,
         saver=saver,
     )
-    deploy = warned(deploy, (judged(contents.code, notice) for notice in warnings))
     return write(view, name, app, deploy, now_ms)
 
 

@@ -5,10 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 _ANY_PROCESS: Final = {
-    "ignored_shebang": (
-        "An early release of JobD stored this spec, so `/bin/sh` runs its script instead of the "
-        "interpreter in the `#!` line."
-    ),
     "memory_not_enforced": (
         "The node's kernel can't limit memory, so the job may use more than `resources.memory`."
     ),

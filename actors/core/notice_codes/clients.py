@@ -72,7 +72,6 @@ CODES: Final[dict[str, str]] = {
         "You resumed by name while a newer job of that name was still unfinished."
     ),
     "newer_than_backup": ("A worker that you adopt has records that the restored backup lacks."),
-    "no_gpu_to_pause": "An actor's handle has paused the GPUs of a node that has none.",
     "no_majority": (
         "The node that responds can't reach a majority of the voters, so its responses may be out "
         "of date."
@@ -104,7 +103,6 @@ CODES: Final[dict[str, str]] = {
     "unshared_actors": (
         "`jobd repl` can't register your named actors, so only the prompt can call them."
     ),
-    "unused_url_part": ("The node's URL has a part that clients don't use, such as a query."),
     "volumes_stay_behind": (
         "You moved a job to another node, which has its own data in the job's volumes."
     ),

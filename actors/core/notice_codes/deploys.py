@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 CODES: Final[dict[str, str]] = {
-    "discarded_deploy": "A rollback has discarded a newer version that still waited for its check.",
     "expiring_token": (
         "An app acts as the token that deployed it. Once that token expires, the app's functions "
         "can't call each other or the API."
@@ -24,10 +23,6 @@ CODES: Final[dict[str, str]] = {
     ),
     "other_python": "The app runs on another version of Python than the one that deployed it.",
     "unchecked_version": "No fitting node was awake, so nothing has tried to import this version.",
-    "unrestored_definitions": (
-        "An earlier release deployed the version that you rolled back to, and didn't record its "
-        "classes and schedules."
-    ),
     "unreused_worker": (
         "A GPU function has `reuse`, but also a setting for which each call needs its own process."
     ),

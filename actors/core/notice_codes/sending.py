@@ -67,10 +67,6 @@ CODES: Final[dict[str, str]] = {
         "A module has changed since your process imported it, so jobs get the version that your "
         "process runs."
     ),
-    "pins_replaced": (
-        "You gave a project to an earlier job's spec, and its packages replace that job's pins, "
-        "which may include your own."
-    ),
     "program_not_sent": ("The job's program is outside the spec's folder, so it isn't sent."),
     "python_version_not_followed": (
         "`.python-version` asks for a kind of Python that nodes don't install."

@@ -5,10 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 CODES: Final[dict[str, str]] = {
-    "ambiguous_filter": (
-        "A filter names a schedule or a trigger, and a pipeline has a step with the same name. "
-        "The filter doesn't match that step."
-    ),
     "changed_dataset": "A resumed job gets other contents of a dataset than the old job had.",
     "doubtful_input": (
         "The schemas of two steps don't prove that one's output fits the other's input, so a run "
@@ -103,7 +99,6 @@ CODES: Final[dict[str, str]] = {
     ),
     "unused_checkpoint": "A retry starts from scratch, although the old job has a checkpoint.",
     "unused_default": "A gate or a step that runs a pipeline doesn't get this default.",
-    "useless_cache": "Each job of this trigger or hook has another input, so its cache never hits.",
     "useless_grant": "A token's grant names a trigger that isn't a server, so it allows nothing.",
 }
 # JobD refuses a new spec with one of these, unless the spec ignores the code. A doubtful case,

@@ -12,7 +12,6 @@ from actors.core.spec.kinds import BOOLEAN, Field, Kind, duration, either, integ
 from actors.core.spec.problems import Path, Problems
 from actors.core.spec.untracked_paths import untracked_path
 from actors.model.cache import Cache
-from actors.model.notice import Notice
 
 UNTRACKED: Final = "untracked_cache_input"
 _PINNED_IMAGE: Final = re.compile(r"(?:^|@)sha256:[0-9a-f]{64}$")
@@ -73,21 +72,6 @@ def check_node_paths(written: Values, values: Values, problems: Problems) -> Non
             f"JobD can't tell when {path} changes; send it in `files`, or set cache.version "
             f"(--cache-version). If the result doesn't depend on it, add `ignore: [{UNTRACKED}]`",
         )
-
-
-def never_cached(written: Values) -> Iterator[tuple[Path, Notice]]:
-    """Warn of `cache` on a job whose input is an event or a request."""
-    if written.get("cache"):
-        text = "the cache can never hit, because the input of each job has a unique id"
-        remedy = "start a pipeline instead, and cache its steps"
-        yield ("cache",), Notice("useless_cache", text, remedy)
-
-
-def cache_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
-    """Warn if a job's cache can't hit."""
-    trigger = written.get("trigger")
-    if isinstance(trigger, dict) and any(trigger.get(e) is not None for e in ("event", "webhook")):
-        yield from never_cached(written)
 
 
 def _uncacheable(values: Values) -> str:

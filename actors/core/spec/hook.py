@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from actors.core.security.url_policy import parse_url
-from actors.core.spec.cache import never_cached
 from actors.core.spec.document import read_document
 from actors.core.spec.event_warnings import event_warnings
 from actors.core.spec.form import AS_WRITTEN, COMMON, SecretName, secret_name
@@ -232,7 +231,7 @@ def _mistakes(written: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     for action in ("job", "js"):
         if isinstance(job := written.get(action), dict):
             job = job | {"type": "js"} if action == "js" else job
-            for path, notice in chain(job_warnings(job), never_cached(job), unfilled_in_job(job)):
+            for path, notice in chain(job_warnings(job), unfilled_in_job(job)):
                 yield (action, *path), notice
 
 

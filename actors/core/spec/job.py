@@ -23,7 +23,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.own_keys import NO_GROUP, has_map_label, is_group_input
-from actors.core.spec.cache import cache_warnings, check_cache, check_node_paths
+from actors.core.spec.cache import check_cache, check_node_paths
 from actors.core.spec.concurrency import check_rates
 from actors.core.spec.date_formats import MALFORMED_DATE, date_problems, date_warnings
 from actors.core.spec.docker_commands import docker_warnings
@@ -245,7 +245,6 @@ def job_warnings(obj: Values) -> Iterator[tuple[Path, Notice]]:
     if _has_line_in_cmd(obj):
         yield ("cmd",), _LINE_IN_CMD
     yield from gpu_variable_warnings(obj)
-    yield from cache_warnings(obj)
     yield from pool_warnings(obj)
     yield from unexpanded_values(obj)
     yield from upload_warnings(obj)

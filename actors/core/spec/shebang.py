@@ -13,8 +13,6 @@ import textwrap
 from collections.abc import Sequence
 from typing import Final
 
-from actors.model.notice import Notice
-from actors.model.spec import JobSpec
 from actors.model.strict_script import strict_argv
 
 _SHELL: Final = ("/bin/sh", "-c")
@@ -66,18 +64,6 @@ def written_script(argv: Sequence[str]) -> str | None:
     """Return a `shell` that has the same meaning as a command line, if there is one."""
     script = shown_script(argv)
     return script if script is None or script_in(argv) else f"{AS_TYPED}\n{script}"
-
-
-def ignored_line_notice(spec: JobSpec) -> Notice | None:
-    """Return a notice if `sh` takes a `#!` line for a comment, as in specs that 0.3.0 stored."""
-    argv = spec.command_line
-    if argv[:-1] != _SHELL or not _SHEBANG.match(argv[-1]) or script_in(argv):
-        return None
-    return Notice(
-        "ignored_shebang",
-        "/bin/sh ran the script and ignored its #! line",
-        "apply the spec again, with the script as its `shell` or `command`",
-    )
 
 
 def _interpreter(line: str) -> list[str]:

@@ -18,10 +18,10 @@ def is_namesake_step(view: View, record: Record, event: Event) -> bool:
     """Return whether an event is a step's, although the filter's name means another job."""
     is_step = event.type.startswith(("jobd:job:", "jobd:task:")) and "step" in event.data
     source = source_at(record, event.place)
-    return is_step and event.data["name"] in taken_names(view, source, record.target)
+    return is_step and event.data["name"] in _taken_names(view, source, record.target)
 
 
-def taken_names(view: View, source: EventSource | None, target: Target | None) -> list[str]:
+def _taken_names(view: View, source: EventSource | None, target: Target | None) -> list[str]:
     """Return the names in a filter that match no steps. A trigger never means its own jobs."""
     where = source.where if source else ()
     fields = {path.removeprefix("$.").partition(".")[0]: values for path, values in where}

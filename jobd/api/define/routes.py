@@ -220,10 +220,10 @@ async def _read_spec(call: Call[Any, bytes], name: str) -> tuple[DefineRequest, 
         return request, await pipeline_warnings(view, pipeline)
     if kind == "hook":
         hook = await read_hook(call)
-        return DefineRequest(name, hook, principal), await warnings_of_hook(view, hook)
+        return DefineRequest(name, hook, principal), warnings_of_hook(view, hook)
     if kind == "trigger":
         spec = await read_trigger(call)
-        warnings = await with_pipeline_warnings(view, spec.warnings, spec.target, spec.events)
+        warnings = with_pipeline_warnings(view, spec.warnings, spec.target, spec.events)
         return DefineRequest(name, spec, principal), warnings
     return await _read_job(call, name)
 

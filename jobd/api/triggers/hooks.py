@@ -69,7 +69,7 @@ async def get_hook(call: Call[ReadQuery, None]) -> Reply:
     entry = _hook(view, name)
     hook = entry.record
     found = hook_warnings(hook.spec)
-    found = await with_pipeline_warnings(view, found, hook.target, hook.events)
+    found = with_pipeline_warnings(view, found, hook.target, hook.events)
     warnings = places_of(found, ignored_by_hook(hook.spec))
     detail = HookDetail(
         **_fields(view, name, entry),
@@ -102,7 +102,7 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     name = name_of(call.path("name"))
     spec = await read_hook(call)
     check_may_put_hook(call, spec)
-    warnings = await warnings_of_hook(call.gateway.view, spec)
+    warnings = warnings_of_hook(call.gateway.view, spec)
     refuse_certain(marked(warnings, ignored_by_hook(spec.written)))
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     revision, of_edit = await call.gateway.definitions.save(
@@ -131,10 +131,10 @@ def check_may_put_hook(call: Call[Any, bytes], spec: HookSpec) -> None:
         )
 
 
-async def warnings_of_hook(view: View, spec: HookSpec) -> list[SpecWarning]:
+def warnings_of_hook(view: View, spec: HookSpec) -> list[SpecWarning]:
     """Return the warnings about a hook's spec, and about the pipeline that it starts."""
     target = Target("pipeline", spec.pipeline) if spec.pipeline else None
-    return await with_pipeline_warnings(view, spec.warnings, target, spec.events)
+    return with_pipeline_warnings(view, spec.warnings, target, spec.events)
 
 
 @ROUTES.add("DELETE", "/hooks/{name}", "write", "Delete a hook", status=204, conditional=True)

@@ -78,7 +78,7 @@ async def get_trigger(call: Call[ReadQuery, None]) -> Reply:
     view, name = call.gateway.view, name_of(call.path("name"))
     entry = find_trigger(view, name)
     found = source_warnings(entry.record.events or entry.record.webhook)
-    found = await with_pipeline_warnings(view, found, entry.record.target, entry.record.events)
+    found = with_pipeline_warnings(view, found, entry.record.target, entry.record.events)
     spec, plan = trigger_spec(view, entry.record), current_plan(view, name)
     ignore = plan.spec.ignore if plan and spec is None else ignored_codes(spec)
     detail = TriggerDetail(
@@ -117,9 +117,7 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
         call.principal.check_defines()
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
     warnings = await consumer_warnings(call.gateway, name, spec.stream, spec.template)
-    warnings += await with_pipeline_warnings(
-        call.gateway.view, spec.warnings, spec.target, spec.events
-    )
+    warnings += with_pipeline_warnings(call.gateway.view, spec.warnings, spec.target, spec.events)
     refuse_certain(marked(warnings, spec.ignore))
     revision, of_edit = await call.gateway.definitions.save(
         request, Expected(call.if_match, call.if_none_match)

@@ -15,6 +15,7 @@ from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 
@@ -68,7 +69,7 @@ def audit(session: Session, /, denied: bool, node: str | None, form: str, **filt
         return
     filters["node"] = None if node is None else node_id(session, node)
     decision = "denied" if denied else None
-    body = session.client.call(Ops.list_audit(decision=decision, **filters))
+    body = read_list(session.client, Ops.list_audit(decision=decision, **filters), form)
     columns = [*_COLUMNS, *_WIDE] if form == "wide" else _COLUMNS
     print_items(form, body, kind="audit", columns=columns, key="n", layout=_LAYOUT)
 

@@ -7,7 +7,6 @@ import os
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
 from typing import Any, Final, TypeVar
-from urllib.parse import urlsplit
 
 from actors.errors import AskTimeout, JobdError, NoQuorum, NotFound, Unavailable
 from actors.model.notice import Notice
@@ -20,9 +19,8 @@ from jobd.client.node_question import with_node_answered
 from jobd.client.operation import Operation
 from jobd.client.retry import Patience, Retry
 from jobd.client.runner import Runner
-from jobd.client.troubles import Troubles, unused_url_part
+from jobd.client.troubles import Troubles
 from jobd.discovery.choice import Found
-from jobd.discovery.places import base_url
 
 T = TypeVar("T")
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
@@ -109,14 +107,6 @@ class Client(Runner):
             for name, id_, data in items:
                 if heartbeats or name != "heartbeat":
                     yield name, id_, parse(data.decode())
-
-    def warn_of_unused_url_parts(self) -> None:
-        """Warn if a URL has more than a scheme, host, port and path. The rest may be secret."""
-        for url in self.nodes.found.urls:
-            _, host, _, query, fragment = urlsplit(url if "://" in url else f"//{url}")
-            parts = {"credentials": "@" in host, "query": query, "fragment": fragment}
-            if unused := " and ".join(name for name, given in parts.items() if given):
-                warn(unused_url_part(unused, base_url(url)))
 
     def _retry(self, asked: Operation[Any]) -> Retry:
         """Tell the user at once about a failed short command, such as a query without a history."""

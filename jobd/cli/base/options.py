@@ -8,8 +8,7 @@ limit_option = click.option(
     "--limit",
     type=click.IntRange(1, 500),
     default=50,
-    show_default=True,
-    help="The maximum number of results.",
+    help="The maximum number of results. By default, a table has 50, and other formats have all.",
 )
 cursor_option = click.option(
     "--cursor", help="Show the next page of results. Pass the `next_cursor` from `-o json`."

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
@@ -74,6 +75,9 @@ def print_items(
         print_lines(
             item_lines(form, [*columns, *wide] if form == "wide" else columns, items, layout)
         )
+        if cursor := body.get("next_cursor"):
+            flag = "--after" if kind == "event" else "--cursor"
+            note(f"jobctl: there are more; continue with {flag} {shlex.quote(cursor)}")
 
 
 def item_lines(

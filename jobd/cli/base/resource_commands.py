@@ -12,6 +12,7 @@ from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.options import cursor_option, if_match_option, limit_option
 from jobd.cli.base.output import output_option, print_items
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Endpoint
 from jobd.client.left_records import deleting
 
@@ -41,7 +42,7 @@ class ResourceCommands:
         @output_option
         @pass_session
         def _(session: Session, limit: int, cursor: str | None, form: str) -> None:
-            page = session.client.call(list_(limit=limit, cursor=cursor))
+            page = read_list(session.client, list_(limit=limit, cursor=cursor), form)
             page["items"] = [more(session, item) for item in page["items"]]
             print_items(form, page, kind=self._kind, columns=columns, key=key, layout=layout)
 

@@ -73,9 +73,7 @@ class Session:
     @cached_property
     def client(self) -> Client:
         """The node's API."""
-        client = Client(lambda: discover(self.given, os.environ))
-        client.warn_of_unused_url_parts()
-        return client
+        return Client(lambda: discover(self.given, os.environ))
 
     @cached_property
     def current(self) -> Client:

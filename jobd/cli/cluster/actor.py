@@ -16,6 +16,7 @@ from jobd.cli.base.drawing.words import count, span
 from jobd.cli.base.options import cursor_option
 from jobd.cli.base.output import output_option, print_items, print_one
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.cluster.node_names import known_node_id, node_id
 from jobd.client.endpoints import Ops
 
@@ -80,7 +81,7 @@ def list_(
 ) -> None:
     """List actors with their mailbox sizes, message rates and restarts."""
     query = {"prefix": prefix, "limit": limit, "cursor": cursor, "node": _id(session, node)}
-    body = session.client.call(Ops.list_actors(**query))
+    body = read_list(session.client, Ops.list_actors(**query), form)
     print_items(
         form, body, kind="actor", columns=_COLUMNS, wide=_WIDE, key="address", layout=_LAYOUT
     )

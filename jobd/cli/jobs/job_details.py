@@ -21,6 +21,7 @@ from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import age, note, output_option, print_items, write_bytes
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.event import print_events, tail_events
 from jobd.cli.jobs.follow import (
     follow_log,
@@ -189,8 +190,10 @@ def output_files(session: Session, reference: str, name: str | None, task: int, 
 @pass_session
 def attempts(session: Session, reference: str, limit: int, cursor: str | None, form: str) -> None:
     """List the attempts of a job and its tasks."""
-    body = session.client.call(
-        Ops.list_attempts(look_up(session, reference), limit=limit, cursor=cursor)
+    body = read_list(
+        session.client,
+        Ops.list_attempts(look_up(session, reference), limit=limit, cursor=cursor),
+        form,
     )
     print_items(
         form,
@@ -210,8 +213,10 @@ def attempts(session: Session, reference: str, limit: int, cursor: str | None, f
 @pass_session
 def calls(session: Session, reference: str, limit: int, cursor: str | None, form: str) -> None:
     """List the children, steps and sleeps of a durable function."""
-    body = session.client.call(
-        Ops.list_calls(look_up(session, reference), limit=limit, cursor=cursor)
+    body = read_list(
+        session.client,
+        Ops.list_calls(look_up(session, reference), limit=limit, cursor=cursor),
+        form,
     )
     print_items(form, body, kind="call", columns=_CALLS, key="number", layout=_CALLS_LAYOUT)
 
@@ -234,7 +239,12 @@ def events(
         query: dict[str, Any] = {"subject": f"job/{job_id}", "after": after or "0-0"}
         tail_events(session.client, form, query)
     else:
-        body = session.client.call(Ops.list_job_events(job_id, after=after, limit=limit))
+        body = read_list(
+            session.client,
+            Ops.list_job_events(job_id, after=after, limit=limit),
+            form,
+            cursor="after",
+        )
         print_events(form, body)
 
 

@@ -20,6 +20,7 @@ from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import note, output_option, print_items
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list, wants_every_item
 from jobd.cli.jobs.fetching import fetch
 from jobd.cli.jobs.left_files import mention_folder, mention_tensorboard
 from jobd.cli.specs.job_options import with_slashes
@@ -129,6 +130,7 @@ def files(
         if path and not running[1]:
             raise _unwritten(job_id, [path])
         note("jobctl: the job is running, so its files may change; name a folder to look inside")
+        limit = len(running[1]) if wants_every_item(form) else limit
         if len(running[1]) > limit:
             note(f"jobctl: there are {len(running[1]):,} entries; raise --limit, or give a pattern")
         body: dict[str, Any] = {"items": running[1][:limit], "next_cursor": None}
@@ -140,17 +142,15 @@ def files(
         with transferring("files") as progress:
             found = client.run(open_folder(job_id, progress, attempt=attempt, **query))
         listed = Ops.list_folder_files(job_id, attempt=found["attempt"], **query)
-        body = client.call(listed.with_query(limit=limit, cursor=cursor))
+        body = read_list(client, listed.with_query(limit=limit, cursor=cursor), form)
         if is_kept and (job := client.find(Ops.get_job(job_id))):
             with collecting_facts() as facts:
                 mention_later_runs(client.call, job)
             for fact in facts:
                 note(f"jobctl: {fact}")
     else:
-        body = _artifacts_page(client, job_id, task, path, limit=limit, cursor=cursor)
+        body = _artifacts_page(client, job_id, task, path, form, limit=limit, cursor=cursor)
     print_items(form, body, kind="file", columns=_COLUMNS, key="path", layout=_LAYOUT)
-    if body["next_cursor"] and form in ("table", "wide"):
-        note(f"jobctl: there are more files; continue with --cursor {body['next_cursor']}")
     flags = _source_flags(is_kept=is_kept, checkpoint=checkpoint)
     if task:
         flags += f" --task {task}"
@@ -162,10 +162,14 @@ def files(
         mention_folder(session.client, job_id)
 
 
-def _artifacts_page(client: Client, job_id: str, task: int, path: str | None, **page: Any) -> Any:
+def _artifacts_page(
+    client: Client, job_id: str, task: int, path: str | None, form: str, **page: Any
+) -> Any:
     """List a task's artifacts, even if they are only in its kept folder."""
     try:
-        return client.call(Ops.list_job_files(job_id, path=path, task=task).with_query(**page))
+        return read_list(
+            client, Ops.list_job_files(job_id, path=path, task=task).with_query(**page), form
+        )
     except NotFound:
         from jobd.client.job_download import uncollected_listing
 
@@ -173,7 +177,7 @@ def _artifacts_page(client: Client, job_id: str, task: int, path: str | None, **
         if uncollected is None:
             raise
         note("jobctl: the artifacts weren't collected, so this list comes from the job's node")
-        return client.call(uncollected.with_query(**page))
+        return read_list(client, uncollected.with_query(**page), form)
 
 
 @click.command()

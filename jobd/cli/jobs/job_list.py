@@ -19,7 +19,6 @@ from jobd.cli.base.output import (
     age,
     duration,
     item_lines,
-    note,
     output_option,
     print_items,
     print_lines,
@@ -29,6 +28,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.jobs.job_metrics import progress_text
 from jobd.cli.jobs.list_screen import jobs_layout, kept_mark, overview_lines, rows_that_fit
 from jobd.cli.specs.job_options import TYPES
@@ -149,7 +149,7 @@ def list_(
             ),
         )
         return
-    body = session.client.call(listed)
+    body = read_list(session.client, listed, form)
     print_items(
         form,
         body,
@@ -158,8 +158,6 @@ def list_(
         wide=_WIDE,
         layout=layout,
     )
-    if body["next_cursor"] and form in ("table", "wide"):
-        note(f"jobctl: there are more jobs; continue with --cursor {body['next_cursor']}")
 
 
 def _show_overview(

@@ -9,15 +9,18 @@ from typing import Any, Final
 import click
 
 from actors.errors import Conflict, Forbidden
+from actors.limits import LIST_ITEMS
 from jobd.cli.base.complete import JOB, NODE, POOL
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
+from jobd.cli.base.failure import Failure
 from jobd.cli.base.job_lookup import UNFINISHED, look_up
 from jobd.cli.base.job_text import display_name, short_sentence
 from jobd.cli.base.options import limit_option
 from jobd.cli.base.output import age, because, note, output_option, print_items, warn
 from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import wants_every_item
 from jobd.cli.jobs.list_screen import queue_layout
 from jobd.client.change_notices import warn_of_left_volumes
 from jobd.client.endpoints import Ops
@@ -55,7 +58,13 @@ def queue(session: Session, limit: int, form: str) -> None:
     are held, or wait for something other than capacity, come last. Jobs that wait for the same
     concurrency key are listed in their order too.
     """
-    body = session.client.call(Ops.get_queue(limit=limit))
+    is_whole = wants_every_item(form)
+    body = session.client.call(Ops.get_queue(limit=LIST_ITEMS if is_whole else limit))
+    if is_whole and body["total"] > len(body["items"]):
+        raise Failure(
+            f"the queue has {body['total']:,} jobs, but only {LIST_ITEMS} can be listed in order",
+            remedy="Add --limit for the first ones, or use `jobctl job list --state pending`.",
+        )
     print_items(
         form,
         body,

@@ -39,7 +39,6 @@ class ToolCall(Session):
     def client(self) -> Client:
         """The node's API."""
         client = _CallClient(self)
-        client.warn_of_unused_url_parts()
         return client
 
     @cached_property

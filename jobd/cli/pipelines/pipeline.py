@@ -18,6 +18,7 @@ from jobd.cli.base.options import (
 from jobd.cli.base.output import age, output_option, print_items
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.pipelines.run import print_runs, state_option
 from jobd.cli.pipelines.start_command import start_command
 from jobd.cli.verbs.definition_screens import print_definition
@@ -69,7 +70,7 @@ _common.add_delete(Ops.delete_pipeline, "Delete a pipeline.\n\nIts active runs c
 @pass_session
 def list_(session: Session, limit: int, cursor: str | None, form: str) -> None:
     """List pipelines, sorted by name."""
-    body = session.client.call(Ops.list_pipelines(limit=limit, cursor=cursor))
+    body = read_list(session.client, Ops.list_pipelines(limit=limit, cursor=cursor), form)
     columns = [*_COLUMNS, *_WIDE, _STATE] if form == "wide" else [*_COLUMNS, _STATE]
     print_items(form, body, kind="pipeline", columns=columns, key="name", layout=_LAYOUT)
 
@@ -97,7 +98,7 @@ def runs(
 ) -> None:
     """List a pipeline's runs, newest first."""
     query = {"state": states, "limit": limit, "cursor": cursor}
-    print_runs(form, session.client.call(Ops.list_pipeline_runs(name, **query)))
+    print_runs(form, read_list(session.client, Ops.list_pipeline_runs(name, **query), form))
 
 
 pipeline.add_command(

@@ -18,7 +18,6 @@ from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     age,
     field_lines,
-    note,
     output_option,
     print_items,
     print_lines,
@@ -28,6 +27,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import say_cancelled, say_changed, say_done
 from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import watch, watch_option
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.event import print_events
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.pipelines.run_follow import ENDED_RUN, wait_for_run
@@ -99,14 +99,12 @@ def list_(
 ) -> None:
     """List pipeline runs, newest first."""
     query = {"state": states, "pipeline": pipeline, "limit": limit, "cursor": cursor}
-    print_runs(form, session.client.call(Ops.list_runs(**query)))
+    print_runs(form, read_list(session.client, Ops.list_runs(**query), form))
 
 
 def print_runs(form: str, body: dict[str, Any]) -> None:
     """Print a page of runs."""
     print_items(form, body, kind="run", columns=_COLUMNS, wide=_WIDE, layout=RUNS)
-    if body["next_cursor"] and form in ("table", "wide"):
-        note(f"jobctl: there are more runs; continue with --cursor {body['next_cursor']}")
 
 
 def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
@@ -190,8 +188,11 @@ def events(session: Session, reference: str, after: str | None, limit: int, form
     """List the events of a run and its steps."""
     print_events(
         form,
-        session.client.call(
-            Ops.list_run_events(session.run_id(reference), after=after, limit=limit)
+        read_list(
+            session.client,
+            Ops.list_run_events(session.run_id(reference), after=after, limit=limit),
+            form,
+            cursor="after",
         ),
     )
 

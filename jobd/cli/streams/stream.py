@@ -37,6 +37,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import say_changed, say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.streams import stream_groups, stream_jobs
 from jobd.cli.streams.stream_member import consume_in_group
 from jobd.cli.verbs.verbs import add_verbs
@@ -138,7 +139,9 @@ def create_topic(session: Session, /, topic: str, **settings: Any) -> None:
 @pass_session
 def list_topics(session: Session, prefix: str, limit: int, cursor: str | None, form: str) -> None:
     """List topics."""
-    body = session.client.call(Ops.list_topics(prefix=prefix, limit=limit, cursor=cursor))
+    body = read_list(
+        session.client, Ops.list_topics(prefix=prefix, limit=limit, cursor=cursor), form
+    )
     print_items(form, body, kind="stream", columns=_TOPICS, layout=_LAYOUT, key="name")
 
 

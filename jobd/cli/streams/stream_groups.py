@@ -31,6 +31,7 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.left_records import backlog_of
 
@@ -97,7 +98,7 @@ def groups(
     With GROUP, show that group and its partitions.
     """
     if group is None:
-        body = session.client.call(Ops.list_groups(topic, limit=limit, cursor=cursor))
+        body = read_list(session.client, Ops.list_groups(topic, limit=limit, cursor=cursor), form)
         print_items(
             form,
             body,

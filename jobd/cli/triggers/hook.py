@@ -26,6 +26,7 @@ from jobd.cli.base.output import age, note, output_option, print_items, print_li
 from jobd.cli.base.remarks import say_changed, say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.triggers.hook_screen import HOOKS, hook_screen
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -131,7 +132,7 @@ def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = 
 @pass_session
 def list_deliveries(session: Session, name: str, limit: int, cursor: str | None, form: str) -> None:
     """List a hook's sent and pending deliveries, oldest first."""
-    body = session.client.call(Ops.list_deliveries(name, limit=limit, cursor=cursor))
+    body = read_list(session.client, Ops.list_deliveries(name, limit=limit, cursor=cursor), form)
     print_items(
         form, body, kind=f"hook/{name}/delivery", columns=_DELIVERIES, layout=_DELIVERIES_LAYOUT
     )

@@ -34,6 +34,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import remark
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
+from jobd.cli.base.whole_lists import read_list
 from jobd.cli.jobs.starting import print_started
 from jobd.cli.pipelines.start_command import start_command
 from jobd.cli.triggers.backfill import backfill_input, see_backfill_end, start_backfill
@@ -126,7 +127,7 @@ _common.add_delete(
 @pass_session
 def list_schedules(session: Session, limit: int, cursor: str | None, form: str) -> None:
     """List schedules, sorted by name."""
-    body = session.client.call(Ops.list_schedules(limit=limit, cursor=cursor))
+    body = read_list(session.client, Ops.list_schedules(limit=limit, cursor=cursor), form)
     print_items(
         form, body, kind="schedule", columns=_COLUMNS, wide=_WIDE, key="name", layout=_LAYOUT
     )

@@ -21,9 +21,7 @@ from actors.core.python.variables import (
     PROJECT_PYTHON,
     WITH_CLIENT,
 )
-from actors.model.notice import Notice
 from jobd.files.projects.listed_packages import Packages
-from jobd.notices import report_once
 
 _INTERNAL: Final = {LOCAL_PROJECTS, PROJECT, PROJECT_CHOICES, WITH_CLIENT, *INSTALLER_FILES}
 
@@ -63,10 +61,7 @@ def _guessed_marks(spec: dict[str, Any], current: Packages) -> set[str]:
     listed, variables = spec.get("dependencies", ()), spec["environment"]
     known = set(map(name_of, current.requirements))
     replaced = [each for each in listed if name_of(each) in known]
-    if pins := [each for each in listed if "==" in each and each not in replaced]:
-        text = "the project's packages replace all pinned dependencies of the old job"
-        remedy = "to keep pins of your own, cancel the new job, and resume it with `dependencies`"
-        report_once(Notice("pins_replaced", text, remedy))
+    pins = [each for each in listed if "==" in each]
     marks = {_mark(requirement) for requirement in (*replaced, *pins)}
     marks |= {_mark(name, variables[name]) for name in _INTERNAL & variables.keys()}
     derived = current.indexes.variables() | {"UV_CONSTRAINT": INSTALLER_FILES[CONSTRAINTS]}

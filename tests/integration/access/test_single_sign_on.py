@@ -128,7 +128,6 @@ def test_a_script_calls_the_api_after_its_sign_in_has_ended(cloud, owner, jobctl
 def test_a_sign_in_ignores_a_stray_path_once_the_node_has_responded_at_the_root(cloud, jobctl):
     Path("id-token").write_text("a.b.c")
     ran = jobctl("login", "--sso", f"{cloud.url}/jobd/", "--id-token", "id-token")
-    assert f"ignoring the URL's path, and using {cloud.url}" in ran.err
     assert "not a signed JWT" in ran.err or "no identity provider" in ran.err  # the route responded
 
 

@@ -24,7 +24,6 @@ from tests.integration.advice.quick_reader import (
     PROJECT,
     SAVED,
     SUBMIT,
-    cancelling,
     desk,
     fail_newest,
     line_of,
@@ -123,14 +122,6 @@ def test_lock_not_used(reader, follow):
 def test_python_version_not_followed(reader, follow):
     reader.write({"requirements.txt": "six", ".python-version": "system"})
     follow(PROJECT, writing("such as 3.12", {".python-version": "3.12"}))
-
-
-def test_pins_replaced(desk, follow):
-    resume = typing(
-        "`dependencies`", "jobctl run --resume j --project . --set dependencies=[own==1]"
-    )
-    follow(line_of(scenes.pins_replaced, desk), cancelling(desk, resume))
-    assert "own==1" in spec_of_newest(desk)["dependencies"]
 
 
 def test_resume_keeps_python(desk, follow):

@@ -166,13 +166,6 @@ def test_restore_without_hold(reader, follow):
     follow(line, typing("--hold", line.replace(" | cat", " --hold")))
 
 
-def test_ignored_shebang(reader, follow):
-    script = '"#!/bin/bash\\necho in ${BASH:-sh}"'
-    old = f"cmd: /bin/sh\nargs: [-c, {script}]"
-    reader.write({"job.yaml": f"name: shebang\n{old}"})
-    assert "in /bin/bash" in follow(RUN, editing("as its `shell`", old, f"shell: {script}")).text
-
-
 def test_file_times_lost(reader):
     reader.write({"Makefile": "m: source\n\tcp source m", "m": "old"})
     reader.write({"source": "new"})

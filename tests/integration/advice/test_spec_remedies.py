@@ -39,13 +39,6 @@ from tests.unit.rules.work import open_tasks, settle, start_pipeline
 __all__ = ["desk", "follow", "jobctl", "orders", "reader", "served", "spec"]
 
 
-def test_ambiguous_filter(reader, spec, follow):
-    reader.write({"b.yaml": "name: b\njobs: {a: {cmd: 'true'}}"})
-    done(reader, "jobctl apply -f b.yaml && jobctl job create a --every 1h -- true")
-    spec("name: h\non: jobd:job:failed\nfilter: {name: a}\njob: {name: j, cmd: 'true'}")
-    follow(APPLY, editing("`pipeline: b` to the filter", "name: a", "name: a, pipeline: b"))
-
-
 def test_constant_condition(spec, follow):
     spec(f"name: a\n{STEP}finally: {{f: {{cmd: 'true', if: run.state == 'failure'}}}}")
     follow(APPLY, suggested("failure"))

@@ -278,13 +278,6 @@ def test_a_proxy_keeps_the_order_of_calls_and_the_scopes(cluster: Three, client:
             gpus.pause().get()
 
 
-def test_a_pause_on_a_node_without_a_gpu_says_that_it_frees_nothing(client: Client, caplog) -> None:
-    gpus = client.actor("pc/gpus")
-    gpus.pause("1h")
-    gpus.resume()
-    assert "the node pc has no GPU" in caplog.text and "[no_gpu_to_pause]" in caplog.text
-
-
 def test_the_async_client_has_the_same_handles(cluster: Three, client: Client) -> None:
     async def use() -> None:
         async with AsyncClient(client.address, token=client.token) as awaited:

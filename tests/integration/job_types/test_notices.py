@@ -64,7 +64,6 @@ OWN_TESTS = {
     "files_left_in_pool": "unit/pool_runner/test_runner.py",
     "finished_registration": "integration/scripts/test_register.py",
     "hidden_sent_files": "integration/containers/test_directories.py",
-    "ignored_shebang": "unit/spec/test_shebang.py",
     "killed_for_neighbor": "integration/ray_gateway/test_memory.py",
     "memory_not_enforced": "unit/supervisor/test_cgroup.py",
     "not_kept_for_resume": "integration/containers/test_like_docker.py",

@@ -385,7 +385,7 @@ def test_a_job_is_named_by_its_kind_or_as_a_step_of_a_run(
     end(served, run_id, "each/0")
     end(served, run_id, "each/1", good=False)
     end(served, run_id, "clean")
-    again = jobctl("runs", "rerun", "demo", "-o", "name").text.strip()
+    again = jobctl("runs", "rerun", "demo", "--from", "failed", "-o", "name", code=0).text.strip()
     served.do(advance, served, again.removeprefix("run/"))
     assert jobctl("job", "get", "demo/each/0", "-o", "name").text == f"job/{job['each/0']}\n"
     assert jobctl("job", "get", "demo/each/1", "-o", "name").text != f"job/{job['each/1']}\n"

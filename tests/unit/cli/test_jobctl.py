@@ -113,22 +113,20 @@ def test_what_is_no_url_is_64_with_a_remedy(jobctl: InProcess, url: str) -> None
 
 
 @pytest.mark.parametrize(
-    ("url", "ignored"),
+    "url",
     [
-        ("{}/?token=hidden#a", "query and fragment"),
-        ("http://{}/#hidden", "fragment"),
-        ("http://ops:hidden@{}", "credentials"),
-        ("http://{}/jobs/new/", "path"),
-        ("http://{}/api/v1/jobs", "path"),
-        ("http://{}/", ""),
-        ("http://{}/api/v1/", ""),
+        "{}/?token=hidden#a",
+        "http://{}/#hidden",
+        "http://ops:hidden@{}",
+        "http://{}/jobs/new/",
+        "http://{}/api/v1/jobs",
+        "http://{}/",
+        "http://{}/api/v1/",
     ],
 )
-def test_the_unused_parts_of_a_url_get_a_warning(served, jobctl, url, ignored):
+def test_the_unused_parts_of_a_url_are_ignored(served, jobctl, url):
     ran = jobctl("--url", url.format(f"127.0.0.1:{served.port}"), "status")
-    warning = f"jobctl: warning: ignoring the URL's {ignored}, and using {served.url}"
-    assert (ran.code, ran.err.partition(";")[0]) == (0, warning if ignored else "")
-    assert "hidden" not in ran.err
+    assert (ran.code, ran.err) == (0, "")
 
 
 def test_the_credentials_of_a_url_are_not_passed_on(served, jobctl):

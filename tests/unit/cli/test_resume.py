@@ -97,12 +97,11 @@ def test_a_new_project_replaces_only_the_values_of_the_old_project(run):
 
 
 @pytest.mark.slow
-def test_a_project_without_marks_loses_its_pins_with_a_warning(run):
+def test_a_project_without_marks_replaces_all_pins(run):
     Path("requirements.txt").write_text("idna==2")
     run("--name j --checkpoint -e JOBD_PROJECT=== --set 'dependencies=[own==1]' -t python t.py")
-    spec, said = run("--resume j --project .")
+    spec, _ = run("--resume j --project .")
     assert spec["backend"]["dependencies"] == ["six==1", "idna==2"]
-    assert "[pins_replaced]" in said
 
 
 @pytest.mark.slow
@@ -125,10 +124,9 @@ def test_a_project_replaces_its_copy_in_a_printed_spec(run, jobctl, first, meant
     Path("module.py").write_text("edited = True")
     Path("requirements.txt").write_text("--extra-index-url https://a.example\nidna>=2\nrich==2")
     Path(".python-version").write_text("3.12")
-    (spec, said), expected = run("-f j.yaml --project ."), run(f"--name j {meant or first}")[0]
+    spec, expected = run("-f j.yaml --project .")[0], run(f"--name j {meant or first}")[0]
     assert _sets(spec) == _sets(expected)
     assert (spec["backend"], spec["environment"]) == (expected["backend"], expected["environment"])
-    assert "[pins_replaced]" not in said
 
 
 @pytest.mark.slow

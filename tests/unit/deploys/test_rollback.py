@@ -106,11 +106,8 @@ def test_a_rollback_discards_a_waiting_version(shop, number, current):
     shop.start_node(PC)
     shop.advance()
     assert (shop.code, shop.app.version) == (str(number), current)
-    assert (
-        shop.latest.discarded,
-        shop.app.principal,
-        [each.code for each in shop.latest.notices],
-    ) == ((3, "deployer", []) if number == current else (None, "colleague", ["discarded_deploy"]))
+    expected = (3, "deployer") if number == current else (None, "colleague")
+    assert (shop.latest.discarded, shop.app.principal) == expected
 
 
 def test_the_request_of_a_released_client_takes_effect_at_once(shop):
@@ -121,7 +118,7 @@ def test_the_request_of_a_released_client_takes_effect_at_once(shop):
     assert (shop.code, shop.latest, shop.job(check).state) == ("3", None, "cancelled")
     shop.deploy("4", [schedule("nightly")])
     shop.rollback(3)
-    assert shop.get(keys.schedule("shop-nightly")) and "recorded no" in shop.latest.warnings[0]
+    assert shop.get(keys.schedule("shop-nightly"))
 
 
 def test_a_function_that_an_older_node_cannot_read_is_refused(shop, monkeypatch):

@@ -6,8 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from actors.core.job.caching.cache_key import differences, parts_of
-from actors.core.spec.hook import hook_warnings
-from actors.core.spec.job import job_from_mapping, job_warnings
+from actors.core.spec.job import job_from_mapping
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.state import State
 from actors.errors import InvalidSpec
@@ -160,14 +159,6 @@ def test_malformed_keys_beside_the_setting_are_reported(bad):
     for job in (python, PINNED | dict.fromkeys(("image", "files", "artifacts", "trigger"), bad)):
         with pytest.raises(InvalidSpec):
             read(job, "1h")
-
-
-def test_a_cache_that_cannot_hit_gets_a_warning():
-    job = COMMAND | {"cache": "1h"}
-    for trigger in ({"event": "order:made"}, {"webhook": {}}, {"every": "1h"}):
-        found = [text for _, text in job_warnings(job | {"trigger": trigger})]
-        assert ("can never hit" in str(found)) == ("every" not in trigger)
-    assert [each.path for each in hook_warnings({"job": job})] == ["$.job.cache"]
 
 
 def test_a_comment_in_the_output_schema_keeps_the_key_of_an_older_client():

@@ -118,12 +118,6 @@ def file_times_lost(desk):
     return "run -d --send . make", lambda client: client.submit(spec)
 
 
-def pins_replaced(desk):
-    Path("requirements.txt").write_text("idna==2")
-    unmarked = {"environment": {"JOBD_PROJECT": "=="}, "dependencies": ["own==1"]}
-    return _resume(desk.fail(**RESUMABLE, **unmarked))
-
-
 def resume_keeps_python(desk):
     Path("requirements.txt").write_text("idna==2")
     Path(".jobdignore").write_text(".venv/")

@@ -149,7 +149,6 @@ ROWS = {
         LISTED | {"src/a.py": ""}, {"type": "python", "project": ".", "module": "a.py", "code": "1"}
     ),
     "outdated_code": Elsewhere(PYTHON, "integration/python/test_snapshots.py"),
-    "pins_replaced": Scene(BOTH, has_spec=True),
     "program_not_sent": Sent(
         {"../tool.sh": program("true")}, COMMAND | {"cmd": "../tool.sh"}, in_python=False
     ),
@@ -199,7 +198,6 @@ ROWS = {
     "one_job_of_sweep": Scene(JOBCTL),
     "several_folders": Scene(JOBCTL),
     "newer_than_backup": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
-    "no_gpu_to_pause": Elsewhere(PYTHON, "integration/client/test_actor_handles.py"),
     "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),
     "node_too_old": Elsewhere(BOTH, "environments/upgrade/test_skipping.py"),
     "other_secret_key": Elsewhere(PYTHON, "integration/python/test_deployed.py"),
@@ -211,7 +209,6 @@ ROWS = {
     "unencrypted_token": Scene(BOTH),
     "unsearched_folders": Elsewhere(JOBCTL, "unit/cli/test_apply_repository.py"),
     "unshared_actors": Elsewhere(PYTHON, "integration/client/test_repl.py"),
-    "unused_url_part": Command("--url {url}?a=1 ps"),
     "volumes_stay_behind": Scene(BOTH, has_spec=True),
 }
 

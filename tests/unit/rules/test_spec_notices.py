@@ -39,7 +39,7 @@ from tests.support.crossing import covering
 from tests.support.identity_providers import RULES
 from tests.support.seeds import chosen_seeds
 from tests.unit.access import sign_ins
-from tests.unit.deploys.shop import PC, Shop, schedule
+from tests.unit.deploys.shop import PC, Shop
 from tests.unit.jobs.file_sets import A, B, store
 from tests.unit.jobs.home import CARD
 from tests.unit.memory.topics import topics_of
@@ -299,20 +299,6 @@ def without_pc(shop, functions):
     shop.deploy("1", functions=functions())
 
 
-def rollback_over_waiting_version(shop, functions):
-    for code in "123":
-        if code == "3":
-            shop.stop_node(PC)
-        shop.deploy(code, functions=functions())
-    shop.rollback(1)
-
-
-def rollback_to_version_without_definitions(shop, functions):
-    shop.deploy("1", None, functions())
-    shop.deploy("2", [schedule("nightly")], functions())
-    shop.rollback(1)
-
-
 def with_expiring_token(shop, functions):
     token = Token("ci", b"", ("run", "write"), created_ms=1, expires_ms=shop.now + 10**9)
     shop.commit(Txn((), ((keys.token("deployer"), encode(token)),)))
@@ -343,11 +329,6 @@ TYPED_STEPS = {
 LIMITED = {"concurrency": {"max": 1, "key": "gpu"}}
 
 ROWS = {
-    "ambiguous_filter": document(
-        HOOK,
-        WEBHOOK | {"filter": {"name": "a"}},
-        [OTHER_PIPELINE, ("PUT /schedules/a", NIGHTLY)],
-    ),
     "changed_dataset": resume(READS_ROWS, READS_ROWS, [dataset(A)], [dataset(B)]),
     "doubtful_input": document(PIPELINE, pipeline(jobs=TYPED_STEPS)),
     "doubtful_sign_ins": [Case("provider", demoting_rule, ("http",), has_spec=False)],
@@ -449,11 +430,8 @@ ROWS = {
             name="gate",
         ),
     ],
-    "useless_cache": job(JOB | {"cache": "1h", "trigger": {"event": "a"}}, ["saved job"])
-    + job(JOB | {"cache": "1h"}, ["hook"]),
     "useless_grant": grant("trigger/a", [("POST /jobs", MANUAL)]),
     # Deploys
-    "discarded_deploy": deploy(rollback_over_waiting_version),
     "expiring_token": deploy(with_expiring_token),
     "large_settings": [Case("deploy", large_settings, ("python",))],
     "missing_import": [
@@ -463,7 +441,6 @@ ROWS = {
     "other_app_name": checked("3.11", "on the node, your code declares b; add your variables"),
     "other_python": checked("3.11", None, python="3.13"),
     "unchecked_version": deploy(without_pc),
-    "unrestored_definitions": deploy(rollback_to_version_without_definitions),
     "unreused_worker": deploy(
         lambda shop, functions: shop.deploy(
             "1", functions=functions(embed=REUSED_GPU | {"artifacts": ["out"]})

@@ -9,10 +9,8 @@ import sys
 
 import pytest
 
-from actors.core.job.attempt.launch import ending
 from actors.core.spec import job_from_mapping
 from actors.core.spec.strict_shell import in_strict_shell
-from actors.core.supervisor.supervisor_protocol import ExitRecord
 from jobd.api.jobs.written_job import written_job
 
 BASH = "\nif [[ -d /etc ]]; then echo copied; fi\nfalse\necho done\n"
@@ -88,18 +86,3 @@ def test_without_bash_a_script_is_as_strict_as_sh_can_be(tmp_path, shell, output
     there = [e.replace("/bin/sh", str(sh)).replace("/bin/bash", "/absent") for e in argv]
     ran = subprocess.run(there, env={"PATH": str(tmp_path)}, capture_output=True, check=False)
     assert (ran.returncode, ran.stdout.decode(), ran.stderr) == (1, output, b"")
-
-
-@pytest.mark.parametrize(
-    ("keys", "warns"),
-    [
-        ({"type": "command", "cmd": "/bin/sh", "args": ["-c", "#!/bin/bash"]}, True),
-        ({"image": "debian", "entrypoint": ["/bin/sh", "-c"], "command": ["#!/bin/bash"]}, True),
-        ({"image": "debian", "command": "#!/bin/bash"}, False),
-        ({"type": "command", "shell": "#!/bin/sh"}, False),
-    ],
-)
-def test_a_script_as_0_3_0_stored_it_succeeds_with_a_warning(keys, warns):
-    spec = job_from_mapping({"name": "a", "type": "container", **keys}, now_ms=0)
-    ended = ending(ExitRecord(reason="exit", code=0), spec, None)
-    assert [notice.code for notice in ended.notices] == (["ignored_shebang"] if warns else [])

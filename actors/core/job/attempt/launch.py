@@ -37,7 +37,6 @@ from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
-from actors.core.spec.shebang import ignored_line_notice
 from actors.core.spec.strict_shell import script_failure
 from actors.core.store.level import level_of
 from actors.core.store.view import View
@@ -438,6 +437,4 @@ def _with_output(
             return replace(failed, reason="output", detail=SEVERAL_DOCUMENTS, output=output)
         output = replace(output, ignores_json=True)
     detail = "; ".join(filter(None, (detail, failed.detail)))
-    if notice := ignored_line_notice(spec):
-        failed = replace(failed, notices=(*failed.notices, notice))
     return replace(failed, outcome="succeeded", detail=detail, output=output, data=data)
