@@ -41,6 +41,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "hidden_failure",
         "ignored_shebang",
         "image_files_not_updated",
+        "invalid_json_line",
         "left_usual_node",
         "machine_in_script",
         "map_sends_local_code",

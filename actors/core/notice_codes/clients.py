@@ -47,9 +47,6 @@ CODES: Final[dict[str, str]] = {
     "incomplete_log": (
         "The Python client couldn't show the whole log of a job for which it waited."
     ),
-    "invalid_json_line": (
-        "A line that you produced looks like JSON but isn't valid, so it was stored as text."
-    ),
     "left_by_clone": (
         "Another clone has applied definitions that your files don't contain. `--prune` keeps "
         "them, because your clone may be outdated."

@@ -38,8 +38,7 @@ class ToolCall(Session):
     @cached_property
     def client(self) -> Client:
         """The node's API."""
-        client = _CallClient(self)
-        return client
+        return _CallClient(self)
 
     @cached_property
     def token(self) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64encode
 from collections.abc import Iterator
 from typing import IO, Any, Final
@@ -11,13 +12,12 @@ import msgspec
 
 from actors.core.topic.json_form import NewRecord, record_of
 from actors.errors import InvalidInput
-from actors.model.notice import Notice
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import warn
 from jobd.cli.streams.stream_lines import Line, json_error, lines_of
 
 _REQUEST_BYTES: Final = 256 * 1024
 _REQUEST_RECORDS: Final = 2_000
+_LIKE_AN_OBJECT: Final = re.compile(rb"""\s*\{\s*["']""")
 _DECODER: Final = msgspec.json.Decoder(NewRecord)
 
 
@@ -30,7 +30,6 @@ def requests_of(
     Raises Failure at a line that is none, once all before it were yielded.
     """
     head = None if shared is None else json.dumps(shared).encode()[:-1] + b","
-    first_broken = broken = 0  # of the lines that look like JSON objects and are not
     for lines in lines_of(file):
         records: list[Line] = []
         size_bytes = 0
@@ -41,19 +40,20 @@ def requests_of(
                 yield from _body(records)
                 remedy = 'With --records, each line must look like {"key": "a", "data": {"id": 1}}.'
                 raise Failure(f"line {number}: {error}", remedy=remedy, exit_code=USAGE) from None
-            if head is not None and line.lstrip().startswith(b"{") and json_error(line):
-                first_broken, broken = first_broken or number, broken + 1
+            if head is not None and _LIKE_AN_OBJECT.match(line) and (cause := json_error(line)):
+                yield from _body(records)
+                raise Failure(
+                    f"line {number} looks like a JSON object, but isn't valid: {cause}",
+                    remedy="Correct the line; JSON has no NaN. To store it as text, use --records "
+                    'and a line such as {"text": "…"}.',
+                    exit_code=USAGE,
+                )
             if len(records) == _REQUEST_RECORDS or size_bytes + len(record) > _REQUEST_BYTES:
                 yield from _body(records)
                 records, size_bytes = [], 0
             records.append((number, record))
             size_bytes += len(record)
         yield from _body(records)
-    if broken:
-        lines_text = f"line {first_broken}" + (f" and {broken - 1} more" if broken > 1 else "")
-        text = f"{lines_text}: not valid JSON, so stored as text instead of data"
-        remedy = "if you meant data, correct the JSON and produce it again"
-        warn(Notice("invalid_json_line", text, remedy))
 
 
 def _value(line: bytes) -> bytes:

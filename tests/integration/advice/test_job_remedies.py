@@ -79,13 +79,6 @@ def test_no_alerts(reader, follow, tmp_path):
         follow(line, typing("`jobctl alert add`", f"{add} && {line}"))
 
 
-def test_invalid_json_line(reader, follow):
-    done(reader, "jobctl stream create lines")
-    line = "echo '{}' | jobctl stream produce lines"
-    step = typing("correct the JSON", line.format('{"id": 1}'))
-    follow(line.format('{"id": 1,}'), step)
-
-
 def test_files_not_sent(reader, follow):
     reader.write({"a.sh": "echo sent", "job.yaml": "name: unsent\ntrigger: manual\nshell: sh a.sh"})
     follow("jobctl apply -f job.yaml", setting("files"))

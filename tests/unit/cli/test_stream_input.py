@@ -77,11 +77,11 @@ def test_lines_that_only_resemble_those_forms_are_records(produce) -> None:
     assert produce(b'[{"id": 1}]\n[{"id": 2}]\n')[1] == [[ROWS[0]], [ROWS[1]]]
 
 
-def test_lines_that_are_broken_json_get_a_warning(produce) -> None:
-    ran, values = produce(b'{"id": 1}\n{"id": NaN}\n{"id": 3},\n')
-    assert (ran.code, values) == (0, [{"id": 1}, '{"id": NaN}', '{"id": 3},'])
-    assert "warning: line 2 and 1 more" in ran.err
-    assert "[invalid_json_line]" in ran.err
+@pytest.mark.parametrize("line", [b'{"id": NaN}', b'{ "id": 3},', b"{'id': 3}"])
+def test_a_line_of_broken_json_is_refused(produce, line) -> None:
+    ran, values = produce(b'{"id": 1}\n{user} left\n' + line + b"\n4\n")
+    assert (ran.code, values) == (64, [{"id": 1}, "{user} left"])
+    assert "line 3 looks like a JSON object" in ran.err and "--records" in ran.err
 
 
 def test_a_byte_order_mark_is_skipped_where_files_were_joined(produce) -> None:

@@ -187,7 +187,6 @@ ROWS = {
     "incomplete_comparison": Scene(BOTH),
     "incomplete_dataset": Scene(BOTH),
     "incomplete_log": lacks_a_log,
-    "invalid_json_line": Elsewhere(JOBCTL, "unit/cli/test_stream_input.py"),
     "left_by_clone": Elsewhere(JOBCTL, "unit/cli/test_apply_clones.py"),
     "left_records": Scene(BOTH),
     "log_expired": Scene(BOTH),
