@@ -19,6 +19,7 @@ from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import short
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import cursor_option, follow_option, limit_option, wait_option
 from jobd.cli.base.output import (
     age,
@@ -80,7 +81,7 @@ _LAYOUT: Final = Layout(
 _WIDE: Final[tuple[Column, ...]] = (("DETAIL", lambda item: item["detail"]),)
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def broadcast() -> None:
     """Run a job on every node and combine the outputs."""
 

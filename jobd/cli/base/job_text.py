@@ -55,3 +55,8 @@ def starter_text(cause: dict[str, Any] | None) -> str:
         schedule, _, nominal = cause["id"].partition("@")
         return f"{cause['kind']} {schedule}, for {when(nominal)}"
     return f"{cause['kind']} {short(cause['id'])}".rstrip()
+
+
+def run_state(run: dict[str, Any]) -> str:
+    """Return a run's state, or `needs_approval` if it waits at a gate."""
+    return "needs_approval" if run["state"] == "running" and run.get("gates") else run["state"]

@@ -9,10 +9,14 @@ from typing import Any, Final
 import click
 
 from actors.errors import JobdError
+from actors.model.ids import is_id
 from jobd.cli.base.client import Client
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
-from jobd.client.definition_names import Definition, definitions_named
+from jobd.cli.base.screen_reads import hinted_id
+from jobd.client.definition_names import Definition, definitions_named, visible_definitions
 from jobd.client.endpoints import Ops, endpoint_named
+from jobd.client.job_names import jobs_named
 from jobd.client.retry import without_waiting
 
 _REMOVING: Final = ("cancel", "delete")
@@ -32,6 +36,21 @@ def mention_starter(client: Client, job: dict[str, Any] | None, reference: str) 
     for definition in _definitions(client, reference):
         if definition.starts == "job":
             mention_definition(definition.kind, definition.view)
+
+
+def check_name_to_delete(client: Client, reference: str) -> None:
+    """Raise Failure if an argument of `job delete` names both a job and a definition."""
+    definitions = [] if is_id(reference) else client.run(visible_definitions(reference))
+    if not definitions or not (jobs := client.run(jobs_named(reference)).jobs):
+        return
+    names = [reference] if len(definitions) == 1 else [each.id for each in definitions]
+    choices = [f"To delete that definition, run `jobctl delete {name}`." for name in names]
+    choices.append(
+        "To delete only the newest job of that name, with its logs and artifacts, run "
+        f"`jobctl job delete {hinted_id(client, jobs[0]['id'])}`."
+    )
+    cause = f"{reference} is the name of a definition, so nothing was deleted"
+    raise Failure(cause, remedy="\n".join(choices), exit_code=USAGE)
 
 
 def _definitions(client: Client, name: str) -> list[Definition]:

@@ -18,6 +18,7 @@ from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.drawing.words import as_sentence, capitalized
 from jobd.cli.base.failure import CHANGE_FAILED, Failure
 from jobd.cli.base.findings import exit_code_of_findings, print_findings
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.output import (
     age,
     field_lines,
@@ -105,7 +106,7 @@ def status(session: Session, watching: bool, form: str) -> None:
             warn(notice)
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def node() -> None:
     """List, troubleshoot, upgrade, configure and drain nodes."""
 

@@ -12,6 +12,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import joined, mark, state_label, tally, words
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.output import (
     field_lines,
     item_lines,
@@ -53,7 +54,7 @@ _WAITS: Final[tuple[Column, ...]] = (
 _WAITS_LAYOUT: Final = Layout(cells={"JOB": cells.short_id("job")}, shorten=("WAITING FOR",))
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def pool() -> None:
     """Show the Ray and Kubernetes clusters in which jobs can run."""
 

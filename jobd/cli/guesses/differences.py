@@ -70,6 +70,7 @@ OF_FLAGS: Final = {
         "JobD has no repositories or branches. Use `jobctl LINE`."
     ),
     "job update: --cpus= -m= --memory= --restart=": _RESUBMIT,
+    "job update: --cron= --every= --timezone=": _EDIT,
     "login: -u= --username= -p= --password= --password-stdin": (
         "JobD has no passwords. Run `jobctl invite PERSON` on a node, and then "
         "`jobctl login INVITE` here."

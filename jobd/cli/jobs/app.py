@@ -16,6 +16,7 @@ import jobd
 from actors.errors import Conflict
 from jobd.cli.base.complete import APP
 from jobd.cli.base.drawing.words import as_sentence
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.resource_commands import ResourceCommands
@@ -27,7 +28,7 @@ from jobd.client.endpoints import Ops
 _PLACES: Final = ("url", "data", "context", "address")
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def app() -> None:
     """Deploy Python apps, whose functions you can then call by name."""
 

@@ -17,7 +17,8 @@ from jobd.cli.base.ending import shown_id
 from jobd.cli.base.gpu_text import use_text
 from jobd.cli.base.job_lookup import ONLY, look_up
 from jobd.cli.base.job_text import display_name
-from jobd.cli.base.namesakes import mention_starter
+from jobd.cli.base.kind_group import KindGroup
+from jobd.cli.base.namesakes import check_name_to_delete, mention_starter
 from jobd.cli.base.output import (
     age,
     field_lines,
@@ -121,7 +122,7 @@ def _image_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
     return rows
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def job() -> None:
     """Create, inspect and cancel jobs."""
 
@@ -134,7 +135,6 @@ for _command in (
     create,
     download,
     events,
-    exec_,
     files,
     forward,
     metrics,
@@ -148,6 +148,7 @@ for _command in (
     update,
 ):
     job.add_command(_command)
+job.add_copy(exec_)
 
 
 def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
@@ -266,16 +267,18 @@ def delete(session: Session, references: tuple[str, ...], even_if_kept: bool) ->
     """Delete finished jobs and their output.
 
     You can give a name if exactly one job has that name. If there are several, they are listed and
-    nothing is deleted. Kept and unfinished jobs are skipped and named, and the command then fails.
+    nothing is deleted. The jobs of a definition need their ids. Kept and unfinished jobs are
+    skipped and named, and the command then fails.
     """
-    typed = {look_up(session, reference, ONLY): reference for reference in references}
+    for reference in references:
+        check_name_to_delete(session.client, reference)
+    ids = dict.fromkeys(look_up(session, reference, ONLY) for reference in references)
 
     def delete_one(job_id: str) -> None:
         session.client.call(Ops.delete_job(job_id, even_if_kept=even_if_kept or None))
         say_changed(f"job/{shown_id(job_id)}", "deleted")
-        mention_starter(session.client, session.listed.get(job_id), typed[job_id])
 
-    delete_each(typed, delete_one)
+    delete_each(ids, delete_one)
 
 
 add_verbs(job, "job")

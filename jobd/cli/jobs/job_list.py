@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from datetime import datetime
-from functools import partial
 from typing import Any, Final
 
 import click
@@ -12,13 +11,14 @@ from click.core import ParameterSource
 
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.drawing.display import is_screen
-from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.job_text import beyond_state, display_name
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     age,
     duration,
     item_lines,
+    note,
     output_option,
     print_items,
     print_lines,
@@ -27,10 +27,11 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.since import SINCE
-from jobd.cli.base.watch import watch, watch_option
-from jobd.cli.base.whole_lists import read_list
+from jobd.cli.base.watch import once_per_change, watch, watch_option
+from jobd.cli.base.whole_lists import read_list, wants_every_item
 from jobd.cli.jobs.job_metrics import progress_text
 from jobd.cli.jobs.list_screen import jobs_layout, kept_mark, overview_lines, rows_that_fit
+from jobd.cli.jobs.listed_runs import overview_with, read_runs, run_query, with_run_cells
 from jobd.cli.specs.job_options import TYPES
 from jobd.client.endpoints import Ops
 from jobd.client.lost_data import missing_history
@@ -78,6 +79,16 @@ def _duration(job: dict[str, Any]) -> str:
     return duration(end_s - datetime.fromisoformat(start).timestamp())
 
 
+_RUN_CELLS: Final[dict[str, Cell]] = {
+    **{title: cell for title, cell in (*_COLUMNS, *_WIDE) if title in ("ID", "REASON", "LABELS")},
+    "NAME": lambda run: run["pipeline"],
+    "TYPE": lambda run: "pipeline",
+    "STATE": lambda run: run["state"],
+    "AGE": lambda run: age(run["created_at"]),
+    "DURATION": _duration,
+}
+
+
 @click.command("list")
 @click.option(
     "--state", "states", type=STATES, multiple=True, help="Only jobs in this state. Repeatable."
@@ -120,6 +131,9 @@ def list_(
 
     On a terminal, unfinished jobs come first, and a definition's successes share a row. To list
     those singly, use --name, --query, --run or --state.
+
+    With --name or --state, `jobctl ps` also lists the matching runs of pipelines, which JSON has
+    under `runs`. `jobctl job list` lists only jobs.
     """
     filters: dict[str, Any] = {
         "state": states,
@@ -131,42 +145,81 @@ def list_(
         "since": since,
     }
     layout = jobs_layout(session, is_filtered=any((*filters.values(), cursor)))
+    context = click.get_current_context()
+    is_ps = context.parent is context.find_root()
+    runs = run_query(filters, form) if is_ps and not cursor else None
     if is_screen(form) and not cursor:
-        source = click.get_current_context().get_parameter_source("limit")
+        source = context.get_parameter_source("limit")
         rows = rows_that_fit(limit) if source is ParameterSource.DEFAULT else limit
         overview = Ops.get_job_overview(**filters, limit=rows)
-        _show_overview(session, overview, layout, watching=watching)
+        _show_overview(session, overview, runs, rows, layout, watching=watching)
         return
     listed = Ops.list_jobs(**filters, limit=limit, cursor=cursor)
     if watching:
-        columns = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
+        shown = [*_columns(session), *_WIDE] if form == "wide" else _columns(session)
         watch(
             session.client,
             form,
             listed,
-            lines=lambda body: item_lines(
-                form, [*columns, *_optional(body)], body["items"], layout
-            ),
+            lines=lambda body: item_lines(form, [*shown, *_optional(body)], body["items"], layout),
         )
         return
     body = read_list(session.client, listed, form)
-    print_items(
-        form,
-        body,
-        kind="job",
-        columns=[*_columns(session), *_optional(body)],
-        wide=_WIDE,
-        layout=layout,
-    )
+    _print_page(session, body, _runs_after(session, runs, body, limit, form), form, layout)
 
 
 def _show_overview(
-    session: Session, read: Operation[Any], layout: Layout, *, watching: bool
+    session: Session,
+    read: Operation[Any],
+    runs: Operation[Any] | None,
+    rows: int,
+    layout: Layout,
+    *,
+    watching: bool,
 ) -> None:
+    runs_beside = once_per_change(
+        lambda: read_runs(session.client, runs, rows, "table") if runs else ([], False)
+    )
+
+    def lines(overview: dict[str, Any]) -> list[str]:
+        found, has_more = runs_beside(overview)
+        return overview_lines(layout, overview_with(overview, found, rows, has_more=has_more))
+
     if watching:
-        watch(session.client, "table", read, lines=partial(overview_lines, layout))
+        types = "jobd:job:*,jobd:pipeline:*" if runs else "jobd:job:*"
+        watch(session.client, "table", read, lines=lines, types=types)
     else:
         overview = session.client.call(read)
-        print_lines(overview_lines(layout, overview))
+        print_lines(lines(overview))
         if overview["partial"]:
             warn(missing_history("job"))
+
+
+def _runs_after(
+    session: Session, query: Operation[Any] | None, page: dict[str, Any], limit: int, form: str
+) -> list[dict[str, Any]] | None:
+    """Return the runs for which a page of jobs has room, and say if there are more."""
+    if query is None:
+        return None
+    runs, has_more = read_runs(session.client, query, limit, form)
+    room = len(runs) if wants_every_item(form) else limit - len(page["items"])
+    if has_more or len(runs) > room:
+        note("jobctl: there are more runs, which `jobctl runs list` lists")
+    return runs[:room]
+
+
+def _print_page(
+    session: Session,
+    page: dict[str, Any],
+    runs: list[dict[str, Any]] | None,
+    form: str,
+    layout: Layout,
+) -> None:
+    columns = with_run_cells([*_columns(session), *_optional(page)], _RUN_CELLS)
+    wide = with_run_cells(_WIDE, _RUN_CELLS)
+    if runs is not None:
+        is_table = form in ("table", "wide")
+        page = page | ({"items": [*page["items"], *runs]} if is_table else {"runs": runs})
+    print_items(form, page, kind="job", columns=columns, wide=wide, layout=layout)
+    if runs and form == "name":
+        print_lines(f"run/{run['id']}" for run in runs)

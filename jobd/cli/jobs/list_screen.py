@@ -6,16 +6,25 @@ import shutil
 from typing import Any, Final
 
 from jobd.cli.base.drawing import cells
-from jobd.cli.base.drawing.layout import Layout
+from jobd.cli.base.drawing.layout import Cell, Layout
 from jobd.cli.base.drawing.words import dim, joined, mark, relative, short, state_label, took
-from jobd.cli.base.job_text import cause_text, priority_text, shown_state
+from jobd.cli.base.job_text import cause_text, priority_text, run_state, shown_state
 from jobd.cli.base.output import age, item_lines
 from jobd.cli.base.screen_reads import JobTitles
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_metrics import progress_text
+from jobd.cli.jobs.listed_runs import with_run_cells
 from jobd.client.work_notices import shown_notices
 
 _FEWEST_ROWS: Final = 10
+_RUN_CELLS: Final[dict[str, Cell]] = {
+    "ID": cells.short_id(),
+    "NAME": cells.text("pipeline"),
+    "STATE": lambda run: state_label(run_state(run)),
+    "AGE": lambda run: age(run["created_at"]),
+    "TOOK": took,
+    "DETAIL": lambda run: joined("pipeline", run["detail"], by=": "),
+}
 
 
 def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
@@ -35,7 +44,8 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
         shorten=("NAME", "DETAIL"),
     )
     if is_filtered:
-        return layout._replace(empty="No jobs match.")
+        columns = with_run_cells(layout.columns, _RUN_CELLS)
+        return layout._replace(columns=columns, empty="No jobs match.")
     return layout._replace(empty="There are no jobs.", create="jobctl run -- echo hello")
 
 

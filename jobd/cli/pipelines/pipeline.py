@@ -11,17 +11,18 @@ from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
     cursor_option,
     limit_option,
 )
 from jobd.cli.base.output import age, output_option, print_items
-from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.whole_lists import read_list
 from jobd.cli.pipelines.run import print_runs, state_option
-from jobd.cli.pipelines.start_command import start_command
+from jobd.cli.pipelines.start_command import add_start
 from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.deleting import add_delete
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -54,13 +55,9 @@ _LAYOUT: Final = Layout(
 )
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def pipeline() -> None:
     """Define and run pipelines."""
-
-
-_common = ResourceCommands(pipeline, PIPELINE)
-_common.add_delete(Ops.delete_pipeline, "Delete a pipeline.\n\nIts active runs continue.")
 
 
 @pipeline.command("list")
@@ -101,14 +98,13 @@ def runs(
     print_runs(form, read_list(session.client, Ops.list_pipeline_runs(name, **query), form))
 
 
-pipeline.add_command(
-    start_command(
-        "trigger",
-        "Start a run of a pipeline, like `jobctl start`.\n\nIf the pipeline's schedule has inputs "
-        "that differ from their defaults, you must set them with --input.",
-        "pipeline",
-    )
+add_start(
+    pipeline,
+    "trigger",
+    "Start a run of a pipeline, like `jobctl start`.\n\nIf the pipeline's schedule has inputs "
+    "that differ from their defaults, you must set them with --input.",
 )
+add_delete(pipeline, "Delete a pipeline.\n\nIts active runs continue.")
 add_pause_and_resume(
     pipeline,
     "Pause a pipeline's schedule or trigger.\n\nYou can still start a run yourself.",

@@ -14,6 +14,7 @@ from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import CONFLICT, USAGE, Failure
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     age,
@@ -77,7 +78,7 @@ _OF_STEPS: Final[tuple[Column, ...]] = (
 )
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def runs() -> None:
     """Inspect, cancel, approve and rerun pipeline runs."""
 

@@ -31,7 +31,7 @@ from jobd.cli.base.drawing.words import (
     words,
 )
 from jobd.cli.base.ending import retry_choices, would_fail_again
-from jobd.cli.base.job_text import other_date, starter_text
+from jobd.cli.base.job_text import other_date, run_state, starter_text
 from jobd.cli.base.output import age
 from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
 from jobd.cli.pipelines.run_graph import gate_note, graph_lines
@@ -44,10 +44,6 @@ _Item = dict[str, Any]
 def steps_done(run: _Item) -> str:
     """Return how many of a run's steps have succeeded, such as `2/3`."""
     return f"{run['steps'].get('succeeded', 0)}/{sum(run['steps'].values())}"
-
-
-def _run_state(run: _Item) -> str:
-    return "needs_approval" if run["state"] == "running" and run.get("gates") else run["state"]
 
 
 def _step_state(step: _Item) -> str:
@@ -74,7 +70,7 @@ RUNS: Final = Layout(
     columns=(
         ("ID", cells.short_id()),
         ("PIPELINE", cells.text("pipeline")),
-        ("STATE", lambda run: state_label(_run_state(run))),
+        ("STATE", lambda run: state_label(run_state(run))),
         ("DATE", lambda run: other_date(run.get("date"), run["created_at"])),
         ("STEPS", steps_done),
         ("AGE", lambda run: age(run["created_at"])),
@@ -150,12 +146,12 @@ def graph_screen(run: _Item) -> list[str]:
 def _heading(run: _Item) -> list[str]:
     gates = [joined(gate["step"], gate["description"], by=": ") for gate in run.get("gates", ())]
     causes = [cause for cause in (run["detail"], *gates) if cause]
-    first = summary(_run_state(run), run["pipeline"], f"({short(run['id'])}) {_standing(run)}")
+    first = summary(run_state(run), run["pipeline"], f"({short(run['id'])}) {_standing(run)}")
     return [*first, *prose(f"  {cause}" for cause in causes)]
 
 
 def _standing(run: _Item) -> str:
-    state, duration = _run_state(run), took(run)
+    state, duration = run_state(run), took(run)
     if run["finished_at"]:
         verb = "was cancelled" if state == "cancelled" else words(state)
         return joined(f"{verb} {relative(run['finished_at'])}", duration and f"after {duration}")
@@ -176,7 +172,7 @@ def _failed_log(client: Client, run: _Item) -> list[str]:
 
 def _next_step(client: Client, run: _Item) -> list[str]:
     run_id = usable_id(client, run["id"])
-    if _run_state(run) == "needs_approval":
+    if run_state(run) == "needs_approval":
         return next_step("To approve", f"jobctl runs approve {run_id}/{run['gates'][0]['step']}")
     if run["state"] == "failed" and not run["of_run"] and not would_fail_again(run):
         choices = retry_choices(run, run_id, "To rerun the failed steps")

@@ -13,6 +13,7 @@ from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
     ArgumentsAfterDashes,
     follow_option,
@@ -50,8 +51,13 @@ _CHANGES_OF_JOB: Final = (
 )
 _ABOUT_CHANGES: Final = (
     "The flags change only this run and its retries. ARGS, after `--`, replace a job's arguments, "
-    "or a container's `command`. A pipeline takes only --input. "
+    "or a container's `command`. A pipeline takes only --input and --no-cache. "
 )
+
+
+def add_start(group: KindGroup, verb: str, text: str) -> None:
+    """Add `jobctl start` to a group, under the name `verb`."""
+    group.add_copy(start_command(verb, text, str(group.name)), "start")
 
 
 def start_command(verb: str, text: str, group: str = "") -> click.Command:
@@ -59,7 +65,7 @@ def start_command(verb: str, text: str, group: str = "") -> click.Command:
     takes_jobs = group != "pipeline"
 
     def own_options(function: Callable[..., None]) -> Callable[..., None]:
-        for option in reversed(_CHANGES_OF_JOB if takes_jobs else (no_cache_option,)):
+        for option in reversed((*(_CHANGES_OF_JOB if takes_jobs else ()), no_cache_option)):
             function = option(function)
         return function
 
@@ -128,6 +134,11 @@ class _Start(NamedTuple):
     def _start(self, noun: str, found: dict[str, Any] | None) -> tuple[str, ApiReply]:
         if noun == "pipeline":
             return "run", self._start_pipeline(noun, self.name)
+        if self.no_cache:  # only a pipeline's own route takes that
+            if found and found["starts"] not in ("pipeline", f"pipeline/{self.name}"):
+                cause = f"--no-cache applies to pipelines, and {self.name} isn't one"
+                raise Failure(cause, exit_code=USAGE)
+            return "run", self._start_pipeline("pipeline", self.name)
         if found is None:
             return "job", self._start_job(noun, {})
         kind, _, target = (found["starts"] or "").partition("/")
@@ -149,7 +160,7 @@ class _Start(NamedTuple):
         if noun != "pipeline":
             given = with_numbers_as_typed({"input": inputs} if self.inputs else {})
             return self._call(_FIRE[noun](self.name, body=given))
-        if self.group:  # `start` itself prefers the schedule
+        if self.group or self.no_cache:  # otherwise the schedule would have started the run
             check_scheduled_inputs(client, pipeline, inputs, no_cache=self.no_cache)
         body = {"inputs": inputs} | ({"no_cache": True} if self.no_cache else {})
         return self._call(Ops.trigger_pipeline(pipeline, body=with_numbers_as_typed(body)))

@@ -20,6 +20,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import count, joined, when
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import cursor_option, if_match_option, limit_option
 from jobd.cli.base.output import (
     UNIT_MS,
@@ -90,7 +91,7 @@ _LAYOUT: Final = Layout(
 )
 
 
-@click.group(commands=[*stream_groups.COMMANDS, *stream_jobs.COMMANDS])
+@click.group(cls=KindGroup, commands=[*stream_groups.COMMANDS, *stream_jobs.COMMANDS])
 def stream() -> None:
     """Manage topics, and produce and consume their records."""
 

@@ -15,6 +15,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.complete import ALERT
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.output import note, output_option, print_items, print_one
 from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
@@ -34,7 +35,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
 _name = click.argument("name", type=ALERT)
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def alert() -> None:
     """Get a message when work breaks and when it recovers.
 

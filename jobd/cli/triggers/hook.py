@@ -17,9 +17,9 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.failure import Failure
 from jobd.cli.base.health_columns import HEALTH_COLUMN, readable
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
     cursor_option,
-    if_match_option,
     limit_option,
 )
 from jobd.cli.base.output import age, note, output_option, print_items, print_lines, print_one
@@ -28,6 +28,7 @@ from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.whole_lists import read_list
 from jobd.cli.triggers.hook_screen import HOOKS, hook_screen
+from jobd.cli.verbs.deleting import add_delete
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
@@ -71,7 +72,7 @@ _DELIVERIES_LAYOUT: Final = Layout(
 )
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def hook() -> None:
     """Manage hooks, which send webhooks or start jobs on events."""
 
@@ -88,15 +89,6 @@ def show(session: Session, name: str, *, form: str) -> None:
         print_lines(hook_screen(body))
     else:
         print_one(form, readable(form, body), name=f"hook/{name}")
-
-
-@hook.command("delete")
-@click.argument("name", type=HOOK)
-@if_match_option
-@pass_session
-def delete(session: Session, name: str, if_match: int | None) -> None:
-    """Delete a hook and its deliveries, and the secret that `jobctl alert add` stored for it."""
-    delete_hook(session, session.current.call(Ops.get_hook(name)), if_match)
 
 
 def has_own_secret(found: dict[str, Any]) -> bool:
@@ -178,4 +170,7 @@ def send_test(session: Session, name: str) -> None:
     )
 
 
+add_delete(
+    hook, "Delete a hook and its deliveries, and the secret that `jobctl alert add` stored for it."
+)
 add_verbs(hook, "hook")

@@ -13,6 +13,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import relative, span, state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
     cursor_option,
     follow_option,
@@ -32,13 +33,13 @@ from jobd.cli.base.output import (
     time_until,
 )
 from jobd.cli.base.remarks import remark
-from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.whole_lists import read_list
 from jobd.cli.jobs.starting import print_started
-from jobd.cli.pipelines.start_command import start_command
+from jobd.cli.pipelines.start_command import add_start
 from jobd.cli.triggers.backfill import backfill_input, see_backfill_end, start_backfill
 from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.deleting import add_delete
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -106,18 +107,12 @@ _FIRES: Final[tuple[Column, ...]] = (
 _name = click.argument("name", type=SCHEDULE)
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def schedule() -> None:
     """Manage schedules.
 
     To create a schedule, use `jobctl job create --cron` or `jobctl apply`.
     """
-
-
-_common = ResourceCommands(schedule, SCHEDULE)
-_common.add_delete(
-    Ops.delete_schedule, "Delete a schedule.\n\nJobs that it has already started continue."
-)
 
 
 @schedule.command("list")
@@ -312,9 +307,8 @@ def _last(item: dict[str, Any]) -> str:
     return f"{_outcome(last)} {age(last['at'])} ago" if last is not None else ""
 
 
-schedule.add_command(
-    start_command("fire", "Run a schedule's job or pipeline now, and print the id.", "schedule")
-)
+add_start(schedule, "fire", "Run a schedule's job or pipeline now, and print the id.")
+add_delete(schedule, "Delete a schedule.\n\nJobs that it has already started continue.")
 add_pause_and_resume(
     schedule,
     "Pause a schedule until you resume it.",

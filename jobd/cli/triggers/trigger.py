@@ -11,11 +11,13 @@ from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import joined, relative, short, state_label
 from jobd.cli.base.health_columns import HEALTH_COLUMNS, health_label, readable
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.output import age, warning_lines
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.cli.base.session import Session
-from jobd.cli.pipelines.start_command import start_command
+from jobd.cli.pipelines.start_command import add_start, start_command
 from jobd.cli.verbs.definition_screens import print_definition
+from jobd.cli.verbs.deleting import add_delete
 from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
@@ -84,7 +86,7 @@ _LAYOUT: Final = Layout(
 )
 
 
-@click.group()
+@click.group(cls=KindGroup)
 def trigger() -> None:
     """Manage saved jobs, and triggers for events, webhooks, streams and servers.
 
@@ -93,9 +95,7 @@ def trigger() -> None:
     """
 
 
-_common = ResourceCommands(trigger, TRIGGER)
-_common.add_list(Ops.list_triggers, _TRIGGERS, _LAYOUT, "List triggers.")
-_common.add_delete(Ops.delete_trigger, "Delete a trigger and the job template that belongs to it.")
+ResourceCommands(trigger, TRIGGER).add_list(Ops.list_triggers, _TRIGGERS, _LAYOUT, "List triggers.")
 
 
 def show(session: Session, name: str, *, form: str) -> None:
@@ -121,9 +121,8 @@ start: Final = start_command(
     "gets the inputs of its schedule. Use --input to supply the data that would normally come "
     "from an event, a webhook or a stream. A failure sends the usual alerts.",
 )
-trigger.add_command(
-    start_command("run", "Start any saved job or pipeline now, like `jobctl start`.", "trigger")
-)
+add_start(trigger, "run", "Start any saved job or pipeline now, like `jobctl start`.")
+add_delete(trigger, "Delete a trigger and the job template that belongs to it.")
 add_pause_and_resume(
     trigger,
     "Stop a trigger, a schedule or a pipeline from starting new work, like `jobctl pause`.",

@@ -1,13 +1,17 @@
-"""`jobctl delete`: delete definitions of any kind."""
+"""`jobctl delete`: delete definitions of any kind, also in the group of each kind."""
 
 from __future__ import annotations
+
+from collections.abc import Iterable
 
 import click
 
 from jobd.cli.base.client import Client
-from jobd.cli.base.complete import DEFINITION
+from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.deletion import warn_about_referrers
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.kind_group import KindGroup
+from jobd.cli.base.options import if_match_option
 from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, one_definition, split_kind
@@ -27,22 +31,41 @@ def delete(session: Session, names: tuple[str, ...]) -> None:
     started continue. If one of the names is wrong, nothing is deleted.
     """
     client = session.client
-    hooks = {
-        name: session.current.call(Ops.get_hook(name.removeprefix("hook/")))
-        for name in names
-        if name.startswith("hook/")
-    }
+    hooks = [name for name in names if name.startswith("hook/")]
+    for hook in hooks:
+        session.current.call(Ops.get_hook(hook.removeprefix("hook/")))  # it may be missing
     others = [name for name in names if name not in hooks]
     check_first_name(client, "delete", others)
-    found = [_whole_definition(client, name) for name in others]
-    for hook in hooks.values():
-        load("jobd.cli.triggers.hook:delete_hook")(session, hook)
-    distinct = {definition.id: definition for definition in found}
-    for definition in distinct.values():
-        client.run(deleting(endpoint_named(f"delete_{definition.kind}"), definition.name))
-        say_changed(definition.id, "deleted")
-    for key in distinct:  # only now, because they may have named each other
-        warn_about_referrers(client, key)
+    _delete(session, [*hooks, *(_whole_definition(client, name).id for name in others)])
+
+
+def add_delete(group: KindGroup, text: str) -> None:
+    """Add `delete` to a group, with this help text."""
+
+    @click.command("delete", help=text)
+    @click.argument("name", type=BY_KIND[str(group.name)])
+    @if_match_option
+    @pass_session
+    def command(session: Session, name: str, if_match: int | None) -> None:
+        _delete(session, [f"{group.name}/{name}"], if_match)
+
+    group.add_copy(command)
+
+
+def _delete(session: Session, keys: Iterable[str], if_match: int | None = None) -> None:
+    """Delete each KIND/NAME once."""
+    definitions = []
+    for key in dict.fromkeys(keys):
+        kind, _, name = key.partition("/")
+        if kind == "hook":
+            hook = session.current.call(Ops.get_hook(name))
+            load("jobd.cli.triggers.hook:delete_hook")(session, hook, if_match)
+            continue
+        session.client.run(deleting(endpoint_named(f"delete_{kind}"), name, if_match))
+        say_changed(key, "deleted")
+        definitions.append(key)
+    for key in definitions:  # only now, because they may have named each other
+        warn_about_referrers(session.client, key)
 
 
 def _whole_definition(client: Client, text: str) -> Definition:

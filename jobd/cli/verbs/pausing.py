@@ -10,6 +10,7 @@ from actors.errors import Forbidden
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.remarks import say_changed, say_next_run
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, in_group, one_definition, split_kind
@@ -22,10 +23,10 @@ _REQUESTS: Final = {
 }
 
 
-def add_pause_and_resume(group: click.Group, pause_text: str, resume_text: str) -> None:
+def add_pause_and_resume(group: KindGroup, pause_text: str, resume_text: str) -> None:
     """Add `pause` and `resume` to a group."""
-    group.add_command(_command("pause", pause_text, str(group.name)))
-    group.add_command(_command("resume", resume_text, str(group.name)))
+    group.add_copy(_command("pause", pause_text, str(group.name)))
+    group.add_copy(_command("resume", resume_text, str(group.name)))
 
 
 def _command(verb: str, text: str, group: str = "") -> click.Command:

@@ -17,6 +17,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import naming_in_warnings
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.job_lookup import whole_broadcast, with_sweep
+from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
     ArgumentsAfterDashes,
     follow_option,
@@ -188,7 +189,7 @@ _FOR_DEFINITIONS: Final = {
 }
 
 
-def add_verbs(group: click.Group, kind: str, **names: str) -> None:
+def add_verbs(group: KindGroup, kind: str, **names: str) -> None:
     """Add a kind's verbs to its group. `names` gives verbs other names there."""
     for verb in verbs_of(kind):
         if verb in KINDS[kind]:
@@ -196,9 +197,9 @@ def add_verbs(group: click.Group, kind: str, **names: str) -> None:
         else:
             work = "run" if kind == "pipeline" else "job or run"
             text = _FOR_DEFINITIONS[verb].format(kind=kind, work=work)
-        group.add_command(_command(verb, kind, text), names.get(verb))
-        if verb in names:
-            group.commands[names[verb]].name = names[verb]
+        command = _command(verb, kind, text)
+        command.name = names.get(verb, verb)
+        group.add_copy(command, verb)
 
 
 def _for_any_kind(verb: str) -> click.Command:

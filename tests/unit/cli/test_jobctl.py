@@ -419,4 +419,4 @@ def test_the_first_sentence_of_a_command_is_shown_whole(
 ) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     said = " ".join(jobctl("schedule", "--help").text.split())
-    assert "Show a schedule, what it is waiting for, and the results of its recent runs." in said
+    assert "Show a schedule's next run times, including the local time in its time zone." in said

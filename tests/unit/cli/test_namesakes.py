@@ -26,10 +26,9 @@ def _fired(served: Facade, jobctl: InProcess) -> str:
     return job_id
 
 
-@pytest.mark.parametrize("verb", ["cancel", "delete"])
-def test_the_schedule_outlives_its_job(served: Facade, jobctl: InProcess, verb: str) -> None:
+def test_the_schedule_outlives_its_job(served: Facade, jobctl: InProcess) -> None:
     _fired(served, jobctl)
-    code, out, err = jobctl("job", verb, "a")
+    code, out, err = jobctl("job", "cancel", "a")
     assert (code, out, "the schedule a continues" in err) == (0, b"", True)
     assert "`jobctl pause a`, or run `jobctl delete a`" in err
 
@@ -56,7 +55,7 @@ def test_an_id_means_only_the_job(served: Facade, jobctl: InProcess) -> None:
 def test_a_paused_schedule_does_not_continue(served: Facade, jobctl: InProcess) -> None:
     _fired(served, jobctl)
     jobctl("schedule", "pause", "a")
-    err = jobctl("job", "delete", "a").err
+    err = jobctl("job", "cancel", "a").err
     assert "the schedule a is paused" in err
     assert "permanently, run `jobctl delete a`" in err
 

@@ -149,7 +149,7 @@ def check_change(desk, line, jobs, answer):
         fitting = own[:1]
     elif line in VERBS and desk.definition:
         fitting = of_definition(desk, need, fitting)
-    if len(fitting) > 1:
+    if len(fitting) > 1 or (line == "job delete" and desk.definition):
         assert (answer.code, answer.changes) == (64, [])
     else:
         assert answer.taken == next((job for job in fitting if job in jobs), jobs[0]).id
