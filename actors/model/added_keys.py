@@ -14,7 +14,7 @@ A job's record already has its shell and its umask, so `added` only says that no
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -28,11 +28,13 @@ DEFAULTS_SCHEMA: Final = 13
 SHELL: Final = "shell"
 UMASK: Final = "umask"
 DEPENDS: Final = "depends"
+UNCLEAR_ENTRY: Final = "unclear_entry"
 EARLIER_SHELL: Final = ("/bin/sh", "-c")
 EARLIER_UMASK: Final = 0o077
 
 _PROCESSES: Final = ("command", "python")
 _UMASK_KEY: Final = re.compile(r'umask"?:')
+_ENTRY: Final = re.compile(r"\b(?:run|main)\b")
 _HAS_INTERPRETER: Final = re.compile(r"\ufeff?\s*#!")
 
 
@@ -81,7 +83,7 @@ def missing_keys(spec: JobSpec) -> tuple[str, ...]:
         return ()
     codes = _new_failures(
         spec.type,
-        is_call="function" in spec.backend,
+        keys=spec.backend,
         has_files=bool(spec.files),
         has_artifacts=spec.artifacts is not None,
         has_schema=spec.input_schema is not None,
@@ -109,7 +111,7 @@ def _missing_in_step(step: StepSpec) -> set[str]:
     keys.update(
         _new_failures(
             job.get("type"),
-            is_call="function" in job,
+            keys=job,
             has_files=True,  # the pipeline's own files, or those of other steps
             has_artifacts=bool(job.get("artifacts")),
             has_schema="input_schema" in job,
@@ -124,10 +126,12 @@ def _missing_in_step(step: StepSpec) -> set[str]:
 
 
 def _new_failures(
-    kind: object, *, is_call: bool, has_files: bool, has_artifacts: bool, has_schema: bool
+    kind: object, *, keys: Mapping[str, Any], has_files: bool, has_artifacts: bool, has_schema: bool
 ) -> Iterator[str]:
     """Yield the codes of the failures that a job can have now, and didn't have earlier."""
-    is_call = is_call and kind == "python"
+    is_call = "function" in keys and kind == "python"
+    if kind in ("js", "javascript") and "function" not in keys and _may_mention_entry(keys):
+        yield UNCLEAR_ENTRY
     if is_call and has_files:
         yield "discarded_changes"
     if has_schema:
@@ -140,3 +144,9 @@ def _new_failures(
         yield "unfinished_work"
     if has_artifacts:
         yield "unmatched_artifacts"
+
+
+def _may_mention_entry(keys: Mapping[str, Any]) -> bool:
+    """Return whether a JavaScript job's code may name `run` or `main` outside its declaration."""
+    code = keys.get("code")
+    return not (code and isinstance(code, str)) or len(_ENTRY.findall(code)) > 1

@@ -1,6 +1,6 @@
-"""The verdict on a job whose code has neither `run` nor `main`.
+"""The verdict on a job in which neither `run` nor `main` has run.
 
-Such code may be a plain script that works at its top level, or a module that registers functions.
+Code without them may be a plain script that works at its top level, or a module that registers functions.
 It may also be a mistake, such as `export function handler`. The job's effects tell these apart.
 No other function is called on a guess: the top level may have called it already.
 """
@@ -46,3 +46,22 @@ def without_entry(exported: Sequence[str], *, had_effect: bool, registered: bool
             notice=Notice("missing_entry", f"only the top-level code ran: {text}", remedy)
         )
     return Verdict(error=f"nothing ran: {text}. {remedy}")
+
+
+def with_uncalled_entry(name: str, how: str, *, had_effect: bool, registered: bool) -> Verdict:
+    """Judge a job whose script refers to its entry function, but has never called it.
+
+    `how` says whether that function is `exported`, has a call that was `skipped`, or is only
+    `mentioned`. An exported function may be meant for JobD, whatever else the module does.
+    """
+    if registered:
+        return Verdict()
+    to_call = f"To have JobD call it, set `function: {name}` in the job's spec."
+    if how == "skipped" or (how == "mentioned" and had_effect):
+        text = f"{name}() didn't run, because the script skipped its call"
+        remedy = f"If that is intended, add entry_skipped to `ignore`. {to_call}"
+        return Verdict(notice=Notice("entry_skipped", text, remedy))
+    return Verdict(
+        error=f"{name}() didn't run: the script refers to it, but hasn't called it. {to_call} "
+        "If the script decides itself, rename the function."
+    )

@@ -34,6 +34,10 @@ _USES_PROCESS: Final = re.compile(
 )
 _ASKS_IF_MAIN: Final = re.compile(r"require\.main\b|module\.parent\b")
 _TESTS_FOR_COMMONJS: Final = re.compile(r"typeof\W+(?:require|module|exports)\b")
+_GUARD_OF_MAIN: Final = re.compile(
+    r"""typeof (?:require|module)\s*[!=]==?\s*["']\w+["']\s*&&"""
+    r"(?=[^;{]{0,80}?(?:require\.main|module\.parent)\b)"
+)
 _MAY_TEST_FOR_PROCESS: Final = re.compile(r"typeof process|\.process\b")
 _TEST_FOR_PROCESS: Final = re.compile(
     COMMENT_OR_LITERAL
@@ -96,6 +100,7 @@ class ModuleSet:
         asks_if_main = not is_bundle and _ASKS_IF_MAIN.search(source) is not None
         return Module(name, code.source), {
             "path": f"/{name}",
+            "mentioned": code.mentioned,
             "used": code.used,
             "usedLater": code.used_later,
             "called": code.called,
@@ -105,6 +110,9 @@ class ModuleSet:
             "readsArguments": "process.argv[1]" in own_source,
             "needsProcess": self._need_process(),
             "needsModule": asks_if_main and not _TESTS_FOR_COMMONJS.search(source),
+            # as in `typeof require !== "undefined" && require.main === module`
+            "onlyTestsIfMain": asks_if_main
+            and not _TESTS_FOR_COMMONJS.search(_GUARD_OF_MAIN.sub("", source)),
         }
 
     def _need_process(self) -> bool:

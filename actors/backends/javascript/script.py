@@ -16,10 +16,11 @@ import os
 import re
 from collections.abc import Callable
 from itertools import groupby
+from functools import partial
 from typing import Final, Literal
 
 from actors.backends.javascript.engine import Context, ScriptError
-from actors.backends.javascript.entry import without_entry
+from actors.backends.javascript.entry import Verdict, with_uncalled_entry, without_entry
 from actors.backends.javascript.explained import explained
 from actors.backends.javascript.host_code import HOST, host_code, web_code
 from actors.backends.javascript.messages import (
@@ -81,7 +82,7 @@ class Script:
         self._has_ended = False  # its `exit` listeners have run, so no timer or call counts
         self._operations: Operations | None = None
         self._output: str | None = None  # once its function has returned
-        self._exported: list[str] | None = None  # its functions, if none of them is the entry
+        self._judge: Callable[..., Verdict] | None = None  # if no entry function has run
         self._exit_code: int | None = None  # once it has called `process.exit`
         self._final_code = 0  # the value of `process.exitCode`
         self._had_effect = False
@@ -184,10 +185,8 @@ class Script:
         return self._finished(self._output)
 
     def _finished(self, output: str) -> Ended:
-        if self._exported is not None:
-            error, notice = without_entry(
-                self._exported, had_effect=self._had_effect, registered=self._registered
-            )
+        if self._judge is not None:
+            error, notice = self._judge(had_effect=self._had_effect, registered=self._registered)
             if error:
                 return Ended("failed", error)
             if notice:
@@ -292,7 +291,10 @@ class Script:
                 self._listens = True
                 self._send(Listens())
             case "n":
-                self._exported = text.splitlines()
+                self._judge = partial(without_entry, text.splitlines())
+            case "u":
+                name, _, how = text.partition(" ")
+                self._judge = partial(with_uncalled_entry, name, how)
             case "d":
                 self._output = text
             case "z":

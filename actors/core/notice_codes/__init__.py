@@ -37,6 +37,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "database_copied",
         "discarded_deploy",
         "discarded_files",
+        "entry_guessed",
         "files_left_in_worker",
         "hidden_failure",
         "ignored_shebang",

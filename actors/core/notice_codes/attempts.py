@@ -92,18 +92,17 @@ _JAVASCRIPT: Final = {
         "The script has no function `run` or `main`, and it either did nothing or exports other "
         "functions, which JobD didn't call."
     ),
-    "entry_guessed": (
-        "The script declares `run` or `main` and hasn't called it, so JobD calls it. The key "
-        "`function` confirms that you want this."
+    "unclear_entry": (
+        "The script refers to `run` or `main` without calling it, so the job fails. With `ignore`, "
+        "JobD calls that function."
     ),
     "entry_not_called": (
         "The script handled an error and ended before it had called `run` or `main`, so that "
         "function never ran."
     ),
-    "entry_runs_twice": "The script called `run` or `main` after JobD had already called it.",
+    "entry_runs_twice": "The script called `run` or `main` after JobD, with `unclear_entry` ignored.",
     "entry_skipped": (
-        "The script has its own call of `run` or `main`, but a condition skipped it, so that "
-        "function never ran. A script that stops with `process.exit()` doesn't get this warning."
+        "The script skipped its own call of `run` or `main`, and didn't stop with `process.exit()`."
     ),
     "result_not_json": "The function's result has no JSON form, so the job has no output.",
     "lossy_json": (

@@ -120,6 +120,7 @@ class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     is_fire: bool = False  # of a registration: while the module loads, it registers nothing
     context: Any = None  # of that registration
     has_files: bool = False  # the files in `Launch.cwd` are further modules
+    calls_unclear_entry: bool = False  # JobD may call an entry to which the script refers
 
 
 class Reuse(msgspec.Struct, frozen=True, array_like=True):

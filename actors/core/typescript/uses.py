@@ -27,6 +27,7 @@ _CALL: Final = re.compile(r"\s*(?:\?\.|\.call|\.apply)?\(")
 _NODE_GLOBALS: Final = ("require", "module", "exports", "process")
 _GLOBAL_FLAG: Final = re.compile(r"globalThis\.\w+\)")
 _IF: Final = re.compile(r"if\b")
+_IF_MAIN: Final = re.compile(r"if\s*\(\s*import\.meta\.main\s*\)")
 _META: Final = "import.meta"
 _BEFORE_TIMER: Final = ("clearInterval(", "clearTimeout(")
 _PROPERTY_PATH: Final = re.compile(r"[\w$]+(?:\.[\w$]+)*")
@@ -43,6 +44,7 @@ class Watched(NamedTuple):
     has_exports: bool = False
     handles_rejections: bool = False  # on its way to such a use
     may_stop_all_timers: bool = False  # the entry, for which no other code seems to wait
+    mentioned: tuple[str, ...] = ()  # by any code to which that function alone doesn't lead
 
 
 def watched(source: str, names: Sequence[str], hook: str) -> Watched:
@@ -90,7 +92,26 @@ def watched(source: str, names: Sequence[str], hook: str) -> Watched:
         has_exports=has_exports,
         handles_rejections=not way.isdisjoint(outline.statements_with(_HANDLER)),
         may_stop_all_timers=may_stop_all_timers,
+        mentioned=tuple(
+            use.name for name in names for use in _mentions(outline, name, has_exports)
+        ),
     )
+
+
+def _mentions(outline: Outline, name: str, has_exports: bool) -> list[Reference]:
+    """Return the uses of a function, except in its own code and in code that JobD never runs."""
+    if name not in outline.declared:
+        return []
+    module, definitions = outline.module, outline.definitions
+    own = {outline.declared[name]} & definitions
+    skipped: set[int] = set()
+    for head, body in pairwise(module.starts):  # the body of an `if` is the next statement
+        if has_exports and _IF_MAIN.match(module.source, head):
+            skipped |= {head, body}
+    running = outline.needed_by(outline.statements - definitions - skipped, definitions - own)
+    others = outline.statements - outline.needed_by(own | skipped, definitions)
+    uses = outline.uses_in(running | others)
+    return [use for use in uses if use.name == name and _may_lead_to_call(use, module.source)]
 
 
 def _reported_uses(outline: Outline, names: Sequence[str], hook: str) -> Iterator[Edit]:

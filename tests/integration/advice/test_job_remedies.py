@@ -278,11 +278,6 @@ def javascript(reader, code):
 CALLED = "function main() { console.log('called') }"
 
 
-def test_entry_guessed(reader, follow):
-    javascript(reader, f"{CALLED} new Set().add(main)")
-    assert "called\n" in follow(RUN, setting("function")).text
-
-
 def test_entry_not_called(reader, follow):
     javascript(reader, f"{CALLED} try {{ JSON.parse('?'); main() }} catch {{}}")
     assert "called\n" in follow(RUN, setting("function")).text
@@ -295,6 +290,7 @@ def test_entry_skipped(reader, follow):
 
 def test_entry_runs_twice(reader, follow):
     javascript(reader, "export function main(ctx) { console.log('called') } setTimeout(main, 10)")
+    reader.write({"job.yaml": "name: script\ntype: js\nmodule: a.js\nignore: [unclear_entry]\n"})
     waiting = "await new Promise((wake) => setTimeout(wake, 10)); main()"
     screen = follow(RUN, editing("`await` at the top", "setTimeout(main, 10)", waiting, "a.js"))
     assert screen.text.count("called\n") == 1

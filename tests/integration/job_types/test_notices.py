@@ -44,9 +44,9 @@ JOBS = {
     "doubtful_registration": script(
         "jobd.register({name: 'doubtful', function: 'f', events: 'jobd:no'}); function f() {}"
     ),
-    "entry_guessed": script("function main() {} new Set().add(main)"),
     "entry_not_called": script("function main() {} try { JSON.parse('?'); main() } catch {}"),
-    "entry_runs_twice": script("export function main(ctx) {} setTimeout(main, 10)"),
+    "entry_runs_twice": script("export function main(ctx) {} setTimeout(main, 10)")
+    | {"ignore": ["unclear_entry"]},
     "entry_skipped": script("function main() {} if (false) main()"),
     "ignored_fetch_option": returning("fetch('unsent:', {proxy: true}).catch(String)"),
     "ignored_locale": returning("['a', 'B'].sort((a, b) => a.localeCompare(b))"),
@@ -76,6 +76,7 @@ OWN_TESTS = {
     "requirements_conflict": "integration/python/test_later_installations.py",
     "resumed_as_other_user": "integration/containers/test_builds.py",
     "secrets_in_container": "integration/containers/test_full_disk.py",
+    "unclear_entry": "unit/javascript/test_stored_entry.py",
     "uncollectable_artifact": "integration/containers/test_recovery.py",
     "undecoded_response": "unit/javascript/test_http.py",
     "unfinished_work": "integration/node/test_scripts.py",

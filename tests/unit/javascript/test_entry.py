@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.unit.javascript import released_scripts
 from tests.unit.javascript.scripts import SkippingClock, ran
 
 JOB = {"id": "j"}
@@ -113,81 +112,11 @@ def test_a_function_that_the_job_names_is_always_called():
         "const text = `\nmain()\n`; if (text.length !== 8) throw text",
         "({ main() {} }).main()",
         "{ const main = () => 1; main() }",
-        "function later() { main() }",
     ],
 )
 def test_code_that_only_looks_like_a_call_of_the_entry_changes_nothing(other):
     result = ran(f"function main(ctx) {{ return ctx.input }};\n{other}", input=3)
     assert (result.output, result.log) == (3, "")
-
-
-def test_a_late_call_of_an_entry_that_is_written_for_jobd_gets_a_warning():
-    result = ran("export function main(ctx) { console.log('sent') }\nsetTimeout(() => main(), 1)")
-    assert result.log.startswith("sent\nwarning: main() runs a second time")
-
-
-@pytest.mark.parametrize(
-    "other",
-    [
-        "function again() { return run() }",
-        "const again = async (ms) => setTimeout(run, ms)",
-        "run.description = 'a job'",
-        "if (typeof module !== 'undefined') module.exports = { run }",
-        "export { run }; export default run",
-        "export { run }; export default { run }",
-        "export { run }; if (import.meta.main) { console.log('trial'); run() }",
-    ],
-)
-@pytest.mark.parametrize("parameter", ["", "ctx"])
-def test_an_entry_that_the_script_does_not_call_can_clear_a_top_level_timer(other, parameter):
-    result = ran(f"""const watchdog = setTimeout(() => {{ throw Error("too late") }}, 2000);
-        function run({parameter}) {{ clearTimeout(watchdog); return 3 }}
-        {other}""")
-    assert result.output == 3
-    assert "trial" not in result.log
-
-
-@pytest.mark.parametrize(
-    "code",
-    [
-        "function run(given) { return given.input }\nconst handlers = { run }",
-        """const watchdog = setTimeout(() => { throw Error("too late") }, 2000);
-        const actions = { again: (ctx) => run(ctx) };
-        function run(ctx) { clearTimeout(watchdog); return ctx.input }""",
-        "const main = (ctx) => ctx.input; export const run = main",
-    ],
-)
-def test_an_entry_that_the_script_only_stores_gets_its_context(code):
-    result = ran(code, input=3)
-    assert (result.output, result.log) == (3, "")
-
-
-@pytest.mark.parametrize("script", released_scripts.SCRIPTS)
-def test_a_script_that_leaves_the_call_to_jobd_ends_as_released(script):
-    result = ran(script, released_scripts.MODULES, clock=SkippingClock())
-    printed = [line for line in result.log.splitlines() if not line.startswith("warning: ")]
-    assert (result.end.how, result.output, printed) == ("done", 3, ["ran"])
-
-
-@pytest.mark.parametrize(
-    ("use", "end_s", "warns"),
-    [
-        ("const jobs = { run }", 2, False),
-        ("setTimeout(run)", 2, False),
-        ("new Set().add(run)", 6, True),
-        ("setTimeout(run, 9000)", 10, True),
-        ("new Set().add(run); (function tick() { calls || setTimeout(tick, 9000) })()", 9, True),
-    ],
-)
-def test_an_interval_holds_up_the_entry_for_at_most_five_seconds(use, end_s, warns):
-    code = f"""let calls = 0;
-        const beat = setInterval(() => calls && clearInterval(beat), 2000);
-        function run() {{ if (++calls > 1) throw Error("twice") }}
-        {use}"""
-    clock = SkippingClock()
-    result = ran(code, clock=clock)
-    assert (round(clock.now), result.end.how) == (end_s, "done")
-    assert ("run() hasn't started" in result.log) == warns
 
 
 @pytest.mark.parametrize(
@@ -215,12 +144,12 @@ def test_code_that_receives_the_entry_may_poll_for_a_long_time(start, is_importe
     head = "import { poll, connect } from './db.js';" if is_imported else library
     code = f"{head} const db = {{}}; export function main() {{ console.log(db.isUp) }}\n{start}"
     result = ran(code, {"db.js": library + "export { poll, connect }"}, clock=SkippingClock())
-    assert result.log.splitlines()[1:] == ["true"]
+    assert result.log.splitlines() == ["true"]
 
 
 def test_the_statement_that_declares_the_entry_may_call_it_much_later():
     code = "const main = () => console.log('ran'), timer = setTimeout(main, 60_000)"
-    assert ran(code, clock=SkippingClock()).log.splitlines()[1:] == ["ran"]
+    assert ran(code, clock=SkippingClock()).log.splitlines() == ["ran"]
 
 
 def test_a_loop_that_the_entry_cannot_stop_may_poll_for_a_long_time():
@@ -232,17 +161,7 @@ def test_a_loop_that_the_entry_cannot_stop_may_poll_for_a_long_time():
         export async function main() { await sleep(); print("ran") }
         bus.addEventListener("up", main); poll(60)"""
     result = ran(code, {"print.js": "export const print = console.log"}, clock=SkippingClock())
-    assert result.log.splitlines()[1:] == ["up", "ran"]
-
-
-def test_a_background_loop_may_import_its_sleep():
-    code = """import { sleep } from "./sleep.js";
-        let left = 99;
-        (async () => { while (left > 0) if (await sleep(), --left == 0) throw 1 })();
-        export function run() { left = 0; return 3 }
-        new Set().add(run)"""
-    sleep = "export const sleep = () => new Promise((wake) => setTimeout(wake))"
-    assert ran(code, {"sleep.js": sleep}).output == 3
+    assert result.log.splitlines() == ["up", "ran"]
 
 
 @pytest.mark.parametrize(
@@ -272,33 +191,13 @@ def test_a_skipped_call_is_reported_although_a_timer_keeps_the_script_running():
     code = """const limit = setTimeout(() => console.log("late"), 9000);
         function main() { clearTimeout(limit) }
         if (false) main()"""
-    warning, printed = ran(code, clock=SkippingClock()).log.splitlines()
+    printed, warning = ran(code, clock=SkippingClock()).log.splitlines()
     assert (warning.endswith("[entry_skipped]"), printed) == (True, "late")
 
 
 def test_a_guard_that_exits_gets_no_warning():
     result = ran("function main() {}\n(async () => { await 0; process.exit(); main() })()")
     assert (result.end.how, result.log) == ("done", "")
-
-
-@pytest.mark.parametrize(
-    "retry", ["if (false) main()", "if (false) again()", "if (false) setTimeout(() => main())"]
-)
-def test_a_call_that_only_the_entry_leads_to_is_not_a_skipped_call(retry):
-    code = f"""function main() {{ {retry}; return 3 }}
-        function again() {{ main() }}
-        new Set().add(main)"""
-    assert ran(code).output == 3
-
-
-@pytest.mark.parametrize("use", ["for (const row of []) await run(row)", "[].map(run)"])
-def test_a_helper_named_run_never_gets_the_context_without_a_warning(use):
-    code = f"""async function run(sql) {{ console.log(sql.input) }}
-        async function main() {{ {use} }}
-        main()"""
-    warning, printed = ran(code, input=3).log.splitlines()
-    assert "JobD calls it with the job's context" in warning
-    assert (warning.endswith("[entry_guessed]"), printed) == (True, "3")
 
 
 POLLS = """let tries = 0; const up = () => tries > 6;
@@ -308,15 +207,81 @@ POLLS = """let tries = 0; const up = () => tries > 6;
     };"""
 
 
-def test_a_script_may_poll_for_a_long_time_before_its_direct_call():
-    assert ran(POLLS + "poll(() => main())", clock=SkippingClock()).log == "up: true\n"
-
-
-def test_the_warnings_about_an_early_call_say_what_has_happened():
-    log = ran(POLLS + "poll(main)", clock=SkippingClock()).log
-    assert "script ended" not in log
-    assert "up: false\nwarning: main() runs a second time" in log
+@pytest.mark.parametrize("start", ["poll(() => main())", "poll(main)"])
+def test_a_script_may_poll_for_a_long_time_before_its_call(start):
+    assert ran(POLLS + start, clock=SkippingClock()).log == "up: true\n"
 
 
 def test_a_module_without_exports_is_the_main_module():
     assert ran("if (import.meta.main) console.log('ran')").log == "ran\n"
+
+
+RUN = "function run(given) { console.log('called'); return given?.input }"
+REFERENCES = [
+    "if (false) withRetry(run)",
+    "if (globalThis.isDirect) run()",
+    "if (typeof module !== 'undefined') module.exports = { run }",
+    "const handlers = { run }",
+    "function main() { run('select 1') }",
+    "addEventListener('error', () => run())",
+]
+
+
+@pytest.mark.parametrize("reference", REFERENCES)
+@pytest.mark.parametrize("start", ["", "export ", "console.log('began'); export "])
+def test_a_job_fails_if_it_leaves_unclear_whether_jobd_should_call_its_entry(start, reference):
+    code = f"{start}{RUN}\n{reference}"
+    result = ran(code)
+    assert (result.end.how, "called" in result.log) == ("failed", False)
+    assert "`function: run`" in result.end.error
+    assert ran(code, function="run", input=3).output == 3
+
+
+@pytest.mark.parametrize("reference", REFERENCES)
+def test_a_plain_script_that_has_worked_without_its_entry_ends_as_in_node(reference):
+    result = ran(f"{RUN}\nconsole.log('began');\n{reference}")
+    printed, warning = result.log.splitlines()
+    assert (result.end.how, printed, warning.endswith("[entry_skipped]")) == ("done", "began", True)
+
+
+@pytest.mark.parametrize("export", ["", "export "])
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "async function main() { for (const row of []) await run(row) }\nmain()",
+        "function main() { [].map(run) }\nsetTimeout(main)",
+        "function tick() { run() }\njobd.register({ name: 'a', function: 'tick', cron: '@daily' })",
+    ],
+)
+def test_a_helper_named_run_is_left_alone(export, rest):
+    result = ran(f"{export}{RUN}\n{export}{rest}", answer=lambda call: {"value": {}}, job=JOB)
+    assert (result.end.how, result.log) == ("done", "")
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        f"export {RUN}\nsetTimeout(() => run({{ input: 3 }}), 1)",
+        "const main = (given) => (console.log('called'), 3); export const run = main; setTimeout(main)",
+    ],
+)
+def test_a_late_call_is_the_only_call(code):
+    result = ran(code)
+    assert (result.log, result.output) == ("called\n", 3)
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        f"{RUN}\nrun.description = 'a job'",
+        f"{RUN}\nexport {{ run }}; export default run",
+        f"{RUN}\nexport {{ run }}; export default {{ run }}",
+        f"export {RUN}\nif (import.meta.main) {{ console.log('trial'); run() }}",
+        f"export {RUN}\nconst trial = () => run();\nif (import.meta.main) await trial()",
+        f"{RUN.replace('run', 'main')}\nexport const run = main",
+        f"{RUN.replace('return', 'if (false) again(); return')}\nfunction again() {{ run() }}",
+    ],
+)
+def test_jobd_calls_an_entry_that_only_it_can_start(code):
+    result = ran(code, input=3)
+    assert (result.log, result.output) == ("called\n", 3)

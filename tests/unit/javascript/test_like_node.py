@@ -133,6 +133,15 @@ SCRIPTS = [
         "a",
     ),
     (WORKS + "if (false) main()", 0, ""),
+    (WORKS + "log('idle'); if (false) withRetry(main)", 0, "idle"),
+    ("function run(sql) { log(++calls) }\nfor (const row of []) run(row)", 0, ""),
+    ("export function run(ctx) { log(++calls) }\nsetTimeout(() => run())", 0, "1"),
+    (
+        "const poll = setInterval(() => main(log('ready')), 500);"
+        "function main() { clearInterval(poll); log(++calls) }",
+        0,
+        "ready 1",
+    ),
     (WORKS + "(async () => { await pause(); if (!calls) return; await main() })()", 0, ""),
     ("function main() { log(++calls); if (calls < 3) setTimeout(main, 1) }\nmain()", 0, "1 2 3"),
     (
@@ -158,27 +167,10 @@ SCRIPTS = [
 ]
 DIFFERENCES = {  # by the example in the reference: the script, and its ends in Node.js and in JobD
     "function main() {…}": (WORKS, (0, ""), (0, "1")),
-    "if (false) withRetry(main)": (WORKS + "if (false) withRetry(main)", (0, ""), (0, "1")),
-    "function run(sql) {…}": (
-        "function run(sql) { log(++calls) }\nfor (const row of []) run(row)",
-        (0, ""),
-        (0, "1"),
-    ),
     "export function main() {…}": (
         f"export {WORKS} refuse().then(main).catch(() => {{}})",
         (0, ""),
-        (0, "1"),
-    ),
-    "export function run(ctx) {…}": (
-        "export function run(ctx) { log(++calls) }\nsetTimeout(() => run())",
-        (0, "1"),
-        (0, "1 2"),
-    ),
-    "function main() { clearInterval(poll) }": (
-        "const poll = setInterval(() => main(log('ready')), 500);"
-        "function main() { clearInterval(poll); log(++calls) }",
-        (0, "ready 1"),
-        (0, "1"),
+        (1, ""),
     ),
     "typeof process": ("log(typeof process)", (0, "object"), (0, "undefined")),
     "await new Promise(() => {})": (

@@ -118,7 +118,7 @@
   // Take what is known of the job, before any of its code runs.
   host.prepare = (text, hasLongInteger, facts) => {
     const known = host.fromJson(text, hasLongInteger === "true");
-    ({ function: wanted, isFire: host.loadsForFire, ...given } = known);
+    ({ function: wanted, isFire: host.loadsForFire, callsUnclearEntry: host.callsUnclearEntry, ...given } = known);
     host.startClock();
     host.job = given.job;
     host.env = given.env;
@@ -128,7 +128,7 @@
       host.node = host.web("process");
       globalThis.process = host.node.process;
     }
-    if (host.code.needsModule) defineModule();
+    if (host.callsUnclearEntry ? host.code.needsModule : host.code.onlyTestsIfMain) defineModule();
     if (wanted === null && host.code.handlesRejections) host.web("own_calls").watchHandlers();
   };
 
@@ -141,7 +141,8 @@
     if (typeof run !== "function") return host.send("n", exportedFunctions(exports).join("\n"));
     if (GENERATORS[run[toStringTag]])
       throw new TypeError(`${run.name} is a generator, so calling it runs nothing; remove the \`*\``);
-    const mayBeOwn = wanted === null && (host.code.used.length > 0 || host.isLoaded("own_calls"));
+    const isMentioned = host.code.used.length > 0 || host.code.mentioned.length > 0;
+    const mayBeOwn = wanted === null && (isMentioned || host.isLoaded("own_calls"));
     if (mayBeOwn && !(await host.web("own_calls").isLeftToJobd(name, run, takeOwnResult))) return;
     isOnlyCaller = !mayBeOwn;
     const result = await run(makeContext());

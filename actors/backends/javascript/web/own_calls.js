@@ -1,10 +1,11 @@
-// Decide whether a script calls its entry function itself, so that JobD doesn't call it again.
+// Decide whether JobD calls a script's entry function.
 //
-// The rule: if the script may still call the function, it first runs until it has nothing left to
-// do. JobD then calls the function only if the script hasn't, and hasn't given up either.
-// A plain script with a direct call, such as `main()`, decides for itself.
+// The rule: a script that refers to the function is its only caller, and JobD only takes the result.
 // A script has given up if it catches an error on its way to a call, or sets a failing exit code.
 // It then gets a warning, unless it stops with `process.exit()`.
+//
+// A job that ignores `unclear_entry`, as stored work does, has the earlier rule: JobD waits until
+// the script has nothing left to do, and calls the function if the script hasn't called or skipped it.
 (host) => {
   "use strict";
   const { Promise, Proxy } = globalThis;
@@ -79,7 +80,7 @@
 
   // Waiting for a timer that the function clears, or for a loop that it stops, would be a deadlock.
   // An interval or any other timer of background work may still lead to the call, so its time is limited.
-  const waitForScript = async (name, entry) => {
+  const waitForScript = async (entry) => {
     const { ignore } = host.web("timers");
     const isOfEntry = (timer) => timer.label === "again" || host.code.timersOfEntry?.includes(timer.id);
     round = "again";
@@ -88,11 +89,6 @@
       if (entry.calls > 0) return;
       const isBackground = (timer) => host.code.mayStopAllTimers || timer.label === "first";
       ignore((timer) => timer.isInterval || isBackground(timer) || isOfEntry(timer));
-      host.notice(
-        "entry_guessed",
-        `${name}() hasn't started. Unless your script calls it, JobD does so once only intervals and background loops are pending`,
-        `To prevent that, rename the function. To have it called at once, set \`function: ${name}\` in the job's spec.`,
-      );
     });
     host.inBackground(limit);
     await host.idle();
@@ -100,57 +96,71 @@
     ignore(undefined);
   };
 
-  // Return whether JobD has to call the function. If not, `onResult` gets the script's own result.
-  const isLeftToJobd = async (name, run, onResult) => {
-    const { used, usedLater, called, hasExports, timersOfEntry } = host.code;
+  const hasGivenUp = (mayCallLater) => {
+    const hasFailed = (host.node?.process.exitCode & 255) !== 0;
+    return hasCaught || hasFailed || (hasHandledRejection && mayCallLater);
+  };
+
+  const reportGivingUp = (name) =>
+    host.notice(
+      "entry_not_called",
+      `the script ended after an error, without calling ${name}()`,
+      `To have JobD always call it, set \`function: ${name}\` in the job's spec.`,
+    );
+
+  // Let the worker judge the job by its effects. See `entry.py`.
+  const reportUncalled = (name, how) => host.send("u", `${name} ${how}`);
+
+  // Apply the rule, and return whether JobD has to call the function.
+  const byReferences = async (name, entry, { isAlias, mayCallLater }) => {
+    const { mentioned, used, called, hasExports } = host.code;
+    const isReferredTo = mentioned.includes(name) || (isAlias && mentioned.length > 1);
+    round = "past";
+    if (entry.calls > 0 || !isReferredTo) return entry.calls === 0;
+    if (mayCallLater || used.some((other) => other !== name)) await host.idle();
+    if ([...entries.values()].some((each) => each.calls > 0)) return false; // `run` may be a helper of `main`
+    if (hasExports) reportUncalled(name, "exported");
+    else if (hasGivenUp(mayCallLater)) reportGivingUp(name);
+    else reportUncalled(name, called.includes(name) ? "skipped" : "mentioned");
+    return false;
+  };
+
+  // Apply the earlier rule, and return the same.
+  const byEarlierRule = async (name, entry, { run, mayCallLater }) => {
+    const { used, called, hasExports, timersOfEntry } = host.code;
     const takesContext = run.length > 0;
-    const isAlias = entries.get(run)?.proxy === run; // as in `export const run = main`
-    const isHandedOn = entries.has(run) && used.includes(name) && !isAlias;
-    const mayCallLater = isHandedOn || usedLater.includes(name);
-    const entry = entries.get(use(run));
-    entry.onResult = onResult;
-    onResult(entry.result);
     // Such a function is written for JobD, and may have to clear a timer of the top-level code.
     const isForJobd = takesContext && (hasExports || NAMES_CONTEXT.test(run));
     const isPlainScript = !hasExports && !takesContext;
     // JobD doesn't wait for a timer that the function clears, so it can't see such a script end.
     const mayNeedEntry = mayCallLater && timersOfEntry?.some(Boolean);
     const decidesItself = isPlainScript && called.includes(name) && !mayNeedEntry;
-    if (entry.calls === 0 && mayCallLater && !isForJobd)
-      await (decidesItself ? host.idle() : waitForScript(name, entry));
+    if (entry.calls === 0 && mayCallLater && !isForJobd) await (decidesItself ? host.idle() : waitForScript(entry));
     round = "past";
-    if (entry.calls > 0) {
-      await entry.first?.catch(() => {});
-      return false;
+    if (entry.calls > 0 || !used.includes(name)) return entry.calls === 0;
+    if (isPlainScript && hasGivenUp(mayCallLater)) reportGivingUp(name);
+    else if (decidesItself) reportUncalled(name, "skipped");
+    else {
+      if (mayCallLater) calledByJobd = run;
+      return true;
     }
-    entry.onResult = undefined;
-    if (!used.includes(name)) return true;
-    const hasFailed = (host.node?.process.exitCode & 255) !== 0;
-    const hasGivenUp = hasCaught || hasFailed || (hasHandledRejection && mayCallLater);
-    if (isPlainScript && hasGivenUp) {
-      host.notice(
-        "entry_not_called",
-        `the script ended after an error, without calling ${name}()`,
-        `To have JobD always call it, set \`function: ${name}\` in the job's spec.`,
-      );
-      return false;
-    }
-    if (decidesItself) {
-      host.notice(
-        "entry_skipped",
-        `${name}() didn't run, because the script skipped its call`,
-        `If that is intended, add entry_skipped to \`ignore\` in the job's spec. To have JobD always call it, set \`function: ${name}\`.`,
-      );
-      return false;
-    }
-    if (!hasExports && !isForJobd)
-      host.notice(
-        "entry_guessed",
-        `the script hasn't called ${name}(), so JobD calls it with the job's context`,
-        `To prevent that, rename the function. To confirm it, set \`function: ${name}\` in the job's spec.`,
-      );
-    if (mayCallLater) calledByJobd = run;
-    return true;
+    return false;
+  };
+
+  // Return whether JobD has to call the function. If not, `onResult` gets the script's own result.
+  const isLeftToJobd = async (name, run, onResult) => {
+    const { used, usedLater } = host.code;
+    const isAlias = entries.get(run)?.proxy === run; // as in `export const run = main`
+    const isHandedOn = entries.has(run) && used.includes(name) && !isAlias;
+    const mayCallLater = isHandedOn || usedLater.includes(name);
+    const entry = entries.get(use(run));
+    entry.onResult = onResult;
+    onResult(entry.result);
+    const rule = host.callsUnclearEntry ? byEarlierRule : byReferences;
+    const isLeft = await rule(name, entry, { run, isAlias, mayCallLater });
+    if (isLeft) entry.onResult = undefined;
+    else await entry.first?.catch(() => {});
+    return isLeft;
   };
 
   return { use, aside, caught, watchHandlers, isLeftToJobd };

@@ -314,6 +314,7 @@ def _given(launch: Launch, script: Script) -> bytes:
         "labels": script.labels,
         "job": script.job,
         "isFire": script.is_fire,
+        "callsUnclearEntry": script.calls_unclear_entry,
         "context": {} if script.context is None else script.context,
     }
     if launch.input_json is not None:
