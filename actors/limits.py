@@ -194,7 +194,7 @@ SHELL_COMMAND_BYTES: Final = 7_500
 SHELL_WAIT_S: Final = 60
 # An image pull that makes no progress for this long fails.
 PULL_SILENT_S: Final = 600
-# A responsive engine gets this long to create a container and fill its new volumes from the image.
+# A responsive engine gets this long to create a container and fill its volumes, or to list changes.
 # Then the engine counts as unavailable.
 CONTAINER_CREATION_S: Final = 1800
 # A job waits this long for a registry to say whether it has a newer `latest`.

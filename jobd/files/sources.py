@@ -366,8 +366,14 @@ def _check_links(found: list[Found], ignore_file: str) -> None:
         try:
             link_of(link)
         except InvalidInput as error:
-            raise InvalidInput(
-                error.message,
-                remedy=f"Add the line `/{link.path}` to {ignore_file}. If the job needs the link's "
-                f"target, also name the link, as in `--send {shlex.quote(link.path)}`.",
-            ) from None
+            ignoring_it = f"the line `/{link.path}` to {ignore_file}"
+            remedy = (
+                f"Add {ignoring_it}. If the job needs the link's target, also name the link, as in "
+                f"`--send {shlex.quote(link.path)}`."
+            )
+            if Path(link.source).is_file():  # such as a model's weights in Hugging Face's cache
+                remedy = (
+                    "Send a copy of the folder without links, as `cp -rL` makes it. If the job "
+                    f"doesn't need that file, add {ignoring_it}."
+                )
+            raise InvalidInput(error.message, remedy=remedy) from None

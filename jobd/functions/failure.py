@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+import re
+import sys
 from datetime import timedelta
 from typing import Final
 
-from actors.core.python.failures import FATAL, RetryRequest, error_type_in, split_reason
+from actors.core.python.failures import FATAL, HAS_PYTHON, RetryRequest, error_type_in, split_reason
 from actors.errors import JobdError, Unavailable
 from jobd.functions.pause import pause_ms
 
 _OF_EXCEPTIONS: Final = ("exit", FATAL, "input", "output")
+
+
+def _about_own_python(message: str) -> str:
+    """Return the advice for a syntax error in a job that has another Python than this program."""
+    own = "{}.{}".format(*sys.version_info)
+    found = re.search(rf"{HAS_PYTHON}([\d.]+)$", message)
+    if found is None or found[1] == own:
+        return ""
+    return f', but you have {own}, so give the function python="{own}"'
 
 
 class JobFailed(JobdError):
@@ -31,7 +42,7 @@ class JobFailed(JobdError):
         remote_traceback: str = "",
         index: int | None = None,
     ) -> None:
-        super().__init__(message)
+        super().__init__(message + _about_own_python(message))
         self.job_id = job_id
         self.reason = split_reason(reason)[0]
         self.remote_traceback = remote_traceback

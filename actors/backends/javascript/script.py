@@ -15,8 +15,8 @@ import json
 import os
 import re
 from collections.abc import Callable
-from itertools import groupby
 from functools import partial
+from itertools import groupby
 from typing import Final, Literal
 
 from actors.backends.javascript.engine import Context, ScriptError

@@ -57,7 +57,7 @@ class LogindLock:
                 stdin=subprocess.PIPE,
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.PIPE,
-                process_group=0,  # a Ctrl-C is for the node
+                start_new_session=True,  # it gets no Ctrl-C, and can't ask for a password
             )
         except OSError as error:
             return f"{_PROGRAM} could not be started: {error.strerror}"

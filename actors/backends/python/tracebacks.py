@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from actors.backends.fork_server.failure import report_failure
 from actors.core.python.failures import (
+    HAS_PYTHON,
     RetryRequest,
     exit_code_in,
     library_remedy,
@@ -51,17 +52,18 @@ def describe(error: BaseException) -> tuple[str, str]:
     lines = traceback.format_exception(type(error), error, frames)
     summary = traceback.format_exception_only(type(error), error)
     first = next(line for line in summary if not line.startswith(" ")).strip()
-    return first + _remedy(error) + _other_python(), "".join(lines)
+    return first + _remedy(error) + _python_note(error), "".join(lines)
 
 
-def _other_python() -> str:
-    """Name both versions of Python if the check of a deploy fails."""
-    if DEPLOYER_PYTHON not in os.environ:
-        return ""
-    from actors.core.python.app_check import other_python
+def _python_note(error: BaseException) -> str:
+    """Name this Python after a syntax error, and both versions if the check of a deploy fails."""
+    own = "{}.{}".format(*sys.version_info)
+    if DEPLOYER_PYTHON in os.environ:
+        from actors.core.python.app_check import both_pythons
 
-    advice = other_python("{}.{}".format(*sys.version_info), os.environ[DEPLOYER_PYTHON])
-    return f"; {advice.message}" if advice else ""
+        if advice := both_pythons(own, os.environ[DEPLOYER_PYTHON]):
+            return f"; {advice}"
+    return f"{HAS_PYTHON}{own}" if isinstance(error, SyntaxError) else ""
 
 
 def _remedy(error: BaseException) -> str:

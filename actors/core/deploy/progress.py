@@ -37,7 +37,6 @@ from actors.core.job.stopping.failure_text import failure_text
 from actors.core.job.work import Work, brief, load_job
 from actors.core.placement import NodeRoom
 from actors.core.python.app_check import check_of, unchecked_version, warnings_in
-from actors.core.python.variables import DEPLOYER_PYTHON
 from actors.core.spec.job import template_from_mapping
 from actors.core.store.txn import Txn
 from actors.core.store.view import View
@@ -159,7 +158,7 @@ def _accept(view: View, name: str, deploy: Deploy, check: Check, node: str, now_
 def _with_findings(view: View, deploy: Deploy, work: Work) -> Deploy:
     output = output_of(view, work.job_id, 0)
     value = msgspec.json.decode(output.json) if output is not None and output.json else None
-    warnings = warnings_in(value, work.spec.environment.get(DEPLOYER_PYTHON, ""))
+    warnings = warnings_in(value)
     report = report_in(value)
     code = code_of(view, deploy.version)
     missing = [judged(code, notice, name) for name, notice in missing_in_functions(report)]

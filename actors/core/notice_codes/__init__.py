@@ -49,6 +49,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "mixed_downloads",
         "newline_in_secret",
         "no_gpu_to_pause",
+        "other_python",
         "own_file_replaced",
         "pins_replaced",
         "unpinned",

@@ -21,7 +21,6 @@ CODES: Final[dict[str, str]] = {
         "On the node, your code gives the app another name, usually because the name depends on a "
         "variable that only your shell has."
     ),
-    "other_python": "The app runs on another version of Python than the one that deployed it.",
     "unchecked_version": "No fitting node was awake, so nothing has tried to import this version.",
     "unreused_worker": (
         "A GPU function has `reuse`, but also a setting for which each call needs its own process."

@@ -98,14 +98,13 @@ def check_of(
     }
 
 
-def other_python(own: str, deployer: str) -> Notice | None:
-    """Return the advice for a node whose Python isn't the deployer's."""
+def both_pythons(own: str, deployer: str) -> str:
+    """Return the advice for a failed check whose Python isn't the deployer's, or ""."""
     if deployer in ("", own):
-        return None
-    return Notice(
-        "other_python",
-        f"the app was deployed from Python {deployer}, but runs on Python {own}",
-        f'to use the same version, give the app python="{deployer}"',
+        return ""
+    return (
+        f"the app was deployed from Python {deployer}, but runs on Python {own}; "
+        f'to use the same version, give the app python="{deployer}"'
     )
 
 
@@ -125,17 +124,15 @@ def unchecked_version(cause: str) -> Notice:
     return Notice("unchecked_version", text, "deploy again when a fitting node is awake")
 
 
-def warnings_in(output: Any, deployer: str) -> list[Notice]:
-    """Return the warnings in a check's output. `deployer` is its `DEPLOYER_PYTHON`."""
+def warnings_in(output: Any) -> list[Notice]:
+    """Return the warnings in a check's output."""
     match output:
-        case [str(own), str() | None as trial, *_]:
-            return list(filter(None, (other_python(own, deployer), _of_trial(trial))))
+        case [str(), str(trial), *_] if trial:
+            return [_of_trial(trial)]
     return []
 
 
-def _of_trial(message: str | None) -> Notice | None:
+def _of_trial(message: str) -> Notice:
     """Read `OTHER_SECRET_KEY` or `other_app_name`. Older nodes accept only a message here."""
-    if not message:
-        return None
     text, _, remedy = message.partition("; ")
     return Notice("other_secret_key" if "SECRET_KEY" in text else "other_app_name", text, remedy)

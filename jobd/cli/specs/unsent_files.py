@@ -182,10 +182,14 @@ def _lacking(paths: Iterable[str], present: Sequence[str]) -> list[str]:
     return [each for each in paths if not any(map(PurePosixPath(each).is_relative_to, present))]
 
 
-def _missed_paths(log: str, start: Path) -> list[str]:
-    """Return the local paths of which a log says that they don't exist."""
+def missed_words(log: str) -> list[str]:
+    """Return the words of a log's lines that say that a path doesn't exist."""
     errors = " ".join(filter(_NOT_FOUND.search, log.splitlines()))
-    return _local_paths(re.split(r"[\s'\"\u2018\u2019:,]+", errors), start)
+    return re.split(r"[\s'\"\u2018\u2019:,]+", errors)
+
+
+def _missed_paths(log: str, start: Path) -> list[str]:
+    return _local_paths(missed_words(log), start)
 
 
 def _local_paths(words: Iterable[str], start: Path) -> list[str]:

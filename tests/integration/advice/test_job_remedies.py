@@ -425,16 +425,6 @@ def test_other_app_name(reader, follow):
     follow(f"STAGE=staging {DEPLOY}", editing("`environment`", "'live')", given, "tasks.py"))
 
 
-def test_other_python(reader):
-    deployed(reader, "versioned")
-    # This machine may have only one Python, so the deployer pretends to have another.
-    pretend = "import jobd.functions.app_version as it; it.OWN_PYTHON = '3.99'\n"
-    reader.write({"tasks.py": pretend + read(reader, "tasks.py")})
-    require = editing('python="3.99"', "'versioned'", "'versioned', python='3.99'", "tasks.py")
-    refused = require(reader, warned(reader, DEPLOY, "other_python"))
-    assert refused.status and not refused.warnings and "3.99" in refused.text, refused
-
-
 def test_expiring_token(reader, node, follow):
     deployed(reader, "expiring")
     token = "jobctl token create deployer --scope admin --ttl 1d 2>/dev/null"

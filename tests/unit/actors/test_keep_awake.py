@@ -88,6 +88,12 @@ def test_one_process_holds_the_sleep_lock_until_it_is_released(inhibit, tmp_path
     until(lambda: lock.release() or not lock._released)
 
 
+def test_the_lock_has_no_terminal_on_which_it_could_ask_for_a_password(inhibit):
+    inhibit("echo \"session $(cut -d ' ' -f 6 /proc/$$/stat) of $$\" >&2; exit 1")
+    _, session, _, process = until(LogindLock().hold).split()
+    assert session == process
+
+
 def test_the_reason_for_a_refusal_is_passed_on(inhibit, monkeypatch):
     inhibit("echo 'Failed to inhibit: Access denied' >&2; exit 1")
     assert until(LogindLock().hold) == "Failed to inhibit: Access denied"

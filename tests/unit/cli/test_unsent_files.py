@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from jobd.cli.jobs.advice.other_spelling import other_spelling
 from jobd.cli.specs.unsent_files import ignored_files, unsent_files
 from tests.unit.cli.jobs import worker
 
@@ -81,3 +82,22 @@ def test_the_ending_of_a_job_names_the_file_that_its_log_misses(
     with worker(served, lambda job: served.node.run(job, code=1, err=log)):
         ran = jobctl("run", "--", "train", code=1)
     assert "conf.json is on this machine, but wasn't sent." in ran.err
+
+
+@pytest.mark.parametrize(
+    ("opened", "cause"),
+    [
+        ("Data/train.csv", "Data/train.csv is spelled data/train.csv"),
+        ("donn\u00e9es.csv", "another Unicode form"),
+        ("data/train.csv", ""),
+        ("data/absent.csv", ""),
+        ("/Data/train.csv", ""),
+    ],
+)
+def test_a_path_that_only_a_mac_would_find_is_explained(tmp_path, opened, cause):
+    (tmp_path / "data").mkdir()
+    for name in ("data/train.csv", "donne\u0301es.csv"):
+        (tmp_path / name).touch()
+    log = f"FileNotFoundError: [Errno 2] No such file or directory: '{opened}'"
+    said = other_spelling(tmp_path, log)
+    assert cause in said and bool(said) == bool(cause)

@@ -197,11 +197,10 @@ def test_a_check_that_hangs_fails(shop):
     assert (shop.latest.state, shop.latest.problem, shop.code) == ("failed", "timeout", "1")
 
 
-def test_a_check_names_both_pythons(shop):
+def test_a_check_that_passes_on_another_python_gives_no_warning(shop):
     shop.begin("2", python="3.13")
     shop.run_check(output=Output(b'["3.11",null]', 13))
-    (warning,) = shop.latest.warnings
-    assert "from Python 3.13, but runs on Python 3.11" in warning and 'python="3.13"' in warning
+    assert not shop.latest.warnings
 
 
 @pytest.mark.parametrize("deployer", ["3.11", "3.13"])

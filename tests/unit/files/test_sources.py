@@ -168,6 +168,14 @@ def test_a_link_to_another_disk_is_refused_with_a_remedy_that_works(top):
     assert landed({"files": [".", flag.split()[1]]}, top) == [".jobdignore", "data/a", "train.py"]
 
 
+def test_a_link_to_a_shared_file_is_not_simply_left_out(top):
+    write(top.parent, {"blobs/weights": "", "top/config.json": ""})
+    (top / "etag").symlink_to("../blobs/weights")
+    with pytest.raises(InvalidInput, match="outside") as refused:
+        landed({"files": ["."]}, top)
+    assert refused.value.remedy.startswith("Send a copy")
+
+
 def test_a_folder_that_jobdignore_names_is_sent_whole_unless_that_only_undoes_a_rule(top):
     write(top, {".gitignore": "*.bin", "b.bin": "", "data/a.bin": "", "data/creds.json": ""})
     write(top, {".jobdignore": ".*\n!data/"})

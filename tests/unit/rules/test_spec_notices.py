@@ -439,7 +439,6 @@ ROWS = {
         *checked("3.11", None, {"missing": [["boto3", "a.py, line 4"]]}),
     ],
     "other_app_name": checked("3.11", "on the node, your code declares b; add your variables"),
-    "other_python": checked("3.11", None, python="3.13"),
     "unchecked_version": deploy(without_pc),
     "unreused_worker": deploy(
         lambda shop, functions: shop.deploy(

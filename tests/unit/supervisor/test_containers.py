@@ -147,6 +147,12 @@ def test_an_error_of_the_engine_has_a_reason_and_a_remedy(
     assert remedy in helps
 
 
+@pytest.mark.parametrize("image", ["a/neural-network", "a/neural-network:2"])
+def test_the_name_of_an_image_suggests_no_remedy(image: str) -> None:
+    said = 'failed to pull "docker.io/a/neural-network:2": context canceled'
+    assert str(cannot(f"the image {image} can't be pulled", said)).endswith(said)
+
+
 @pytest.mark.parametrize(
     "said",
     [

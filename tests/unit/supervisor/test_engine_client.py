@@ -9,6 +9,7 @@ import pytest
 import requests
 
 from actors.backends.job_supervisor.containers.docker.client import Client
+from actors.backends.job_supervisor.containers.docker.search import changes_of
 from tests.unit.limits.lowering import lowered
 
 
@@ -16,6 +17,10 @@ class SlowEngine(BaseHTTPRequestHandler):
     def do_GET(self):
         if self.path.endswith("/_ping"):
             self.server.on_ping()
+        if self.path.endswith("/changes"):
+            self.server.copied.wait()
+            self.respond([{"Path": "/model", "Kind": 1}])
+            return
         self.respond({"ApiVersion": "1.41"})
 
     def do_POST(self):
@@ -47,6 +52,12 @@ def create(engine, timeout_s):
 def test_a_creation_outlasts_the_timeout_while_the_engine_responds(engine):
     engine.on_ping = engine.copied.set
     assert create(engine, 3) == {"Id": "made"}
+
+
+@pytest.mark.slow
+def test_a_list_of_changes_outlasts_the_timeout_too(engine):
+    engine.on_ping = engine.copied.set
+    assert changes_of(Client(f"unix://{engine.server_address}", 1), "large") == {"/model"}
 
 
 def test_a_creation_fails_if_the_engine_is_frozen(engine):

@@ -21,6 +21,7 @@ _MISSING_DRIVER_FILE: Final = re.compile(
     r"(/lib(nv|cuda|\w+_nvidia)[\w-]*\.so\.\d+\.|/firmware/nvidia/|/wsl/drivers/"
     r"|/\w*nvidia[\w.]*\.json|cdi host device).*no such file"
 )
+_IMAGE_IN_SUBJECT: Final = re.compile(r"the image (\S+?)(?::[\w.-]+)?(?:@\S+)? ")
 _MISSING_DAEMON: Final = re.compile(r"/(nvidia-\w+)/socket.*no such file")
 _BUILD_ERROR: Final = re.compile(r"error\b|failed to |executor failed", re.IGNORECASE)
 # How BuildKit, Podman and the legacy builder report a `RUN` that failed.
@@ -166,8 +167,11 @@ def cannot(what: str, why: str) -> CannotStartError:
     if daemon := _MISSING_DAEMON.search(text.lower()):
         remedy = f"start the service {daemon[1]} on the node, or restart the machine"
         return CannotStartError(f"{what}: {text}; {remedy} if NVIDIA's driver has been updated")
+    said = text.lower()
+    if image := _IMAGE_IN_SUBJECT.match(what):  # its name may contain any word
+        said = re.sub(rf"(?<![\w-]){re.escape(image[1].lower())}(?![\w-])", "", said)
     for known in _KNOWN:
-        if any(part in text.lower() for part in known.parts):
+        if any(part in said for part in known.parts):
             return CannotStartError(
                 f"{what}: {text}; {known.remedy}", known.reason, f"{what}: {text}"
             )

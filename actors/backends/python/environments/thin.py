@@ -35,6 +35,13 @@ _VERSIONED: Final = (
 _VERSION_LINE: Final = re.compile(rb"(?im)^(?:_*version_*\b.*|v?\d+\.\d+\S*)$")
 _THIN: Final = "\0thin\0"  # stands for this environment in the kept files of a project
 _PROJECT: Final = "\0project\0"
+# This reads the cached packages' own `.pth` files. The prefix is for programs that search
+# `site.getsitepackages()`, such as NVIDIA's loader of libraries.
+_STARTUP: Final = """import site
+def add():
+    site.addsitedir({packages!a})
+    site.PREFIXES = [*dict.fromkeys([*site.PREFIXES, {prefix!a}])]
+"""
 
 
 def main(thin: Path, cached: Path) -> None:
@@ -47,11 +54,7 @@ def main(thin: Path, cached: Path) -> None:
         (thin / "lib64").symlink_to("lib")
     _add_data(thin, cached)
     _add_programs(thin, cached)
-    # Python reads these files in the order of their names. The prefix is for programs that search
-    # `site.getsitepackages()`, such as NVIDIA's loader of libraries.
-    line = f"import site; site.addsitedir({str(cached_packages)!a}); "
-    line += f"site.PREFIXES = [*dict.fromkeys([*site.PREFIXES, {str(cached)!a}])]\n"
-    (packages / "0-jobd-packages.pth").write_text(line, "ascii")
+    _add_cached_packages(packages, cached_packages, cached)
     folders = []
     for project in projects_in(os.environ[LOCAL_PROJECTS]):
         folder = Path(os.environ[PROJECT_FOLDER], project.path).resolve()
@@ -59,6 +62,19 @@ def main(thin: Path, cached: Path) -> None:
         if project.is_package:
             _add_package(project, folder, thin, cached)
     (packages / "zz-jobd-projects.pth").write_bytes(b"".join(bytes(e) + b"\n" for e in folders))
+
+
+def _add_cached_packages(packages: Path, cached_packages: Path, cached: Path) -> None:
+    """Put the cached packages on the path, ahead of the folders in later `.pth` files.
+
+    From 3.15 on, Python adds all plain paths before it runs any code, and prefers a `.start` file
+    to an `import` line.
+    """
+    startup = _STARTUP.format(packages=str(cached_packages), prefix=str(cached))
+    (packages / "_jobd_packages.py").write_text(startup, "ascii")
+    lines = bytes(cached_packages) + b"\nimport _jobd_packages; _jobd_packages.add()\n"
+    (packages / "0-jobd-packages.pth").write_bytes(lines)
+    (packages / "0-jobd-packages.start").write_text("_jobd_packages:add\n", "ascii")
 
 
 def _add_data(thin: Path, cached: Path) -> None:

@@ -13,7 +13,7 @@ from typing import Final
 
 from actors.backends.python.environments.cache import CACHE, variant_of
 from actors.backends.python.environments.interpreters import python_version
-from actors.core.python.app_check import other_python
+from actors.core.python.app_check import both_pythons
 from actors.core.python.variables import BUILD_VARIANT, DEPLOYER_PYTHON
 from actors.folders.system_authorities import system_authorities
 from actors.folders.uv_program import find_uv
@@ -65,8 +65,8 @@ class UvError(Exception):
             text = ": ".join((parts[0], *errors[-1:]))  # the job's log has the build's output
         text = text if len(text) <= _REASON_CHARS else f"{text[:_REASON_CHARS]}…"
         own = python_version(environment)
-        advice = other_python(own, os.environ.get(DEPLOYER_PYTHON, ""))
-        return f"{remedy}uv failed: {text} ({advice.message if advice else f'with Python {own}'})"
+        advice = both_pythons(own, os.environ.get(DEPLOYER_PYTHON, ""))
+        return f"{remedy}uv failed: {text} ({advice or f'with Python {own}'})"
 
 
 def configure_uv(environment: Path) -> None:

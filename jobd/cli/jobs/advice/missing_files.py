@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from actors.model.notice import Notice
 from jobd.cli.base.ending import Advice
+from jobd.cli.jobs.advice.other_spelling import other_spelling
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.specs.documents import Document
 from jobd.cli.specs.unsent_files import (
@@ -33,6 +34,9 @@ _INTERPRETERS: Final = {
 
 def missing_files_advice(typed: TypedLine, log: str) -> Advice | None:
     """Return the line that works, judging by the arguments and the end of the job's log."""
+    start = typed.spec.folder if isinstance(typed.spec, Document) else Path()
+    if cause := other_spelling(start, log):
+        return Advice(cause)
     if isinstance(typed.spec, Document):
         notice = unsent_in(typed.spec, log)
         return Advice(f"{notice.message}.") if notice else None

@@ -68,11 +68,12 @@ class _Connection(http.client.HTTPConnection):
         self.sock.settimeout(self.timeout)
         self.sock.connect(self._path)
 
-    def wait_for_creation(self) -> None:
+    def wait_for_slow_work(self) -> None:
         """Wait beyond the timeout while the engine responds to other requests. Raises OSError.
 
         Docker may be filling a new volume from the image. It would go on without us, and start the
-        container of the next attempt with the half-filled volume.
+        container of the next attempt with the half-filled volume. Or it may be listing the changes
+        among a million files, which would take as long at every further try.
         """
         deadline_s = time.monotonic() + limits.CONTAINER_CREATION_S
         while time.monotonic() < deadline_s:
@@ -80,7 +81,7 @@ class _Connection(http.client.HTTPConnection):
                 self.sock.recv(1, socket.MSG_PEEK)
                 return
             _ask(self._path, "GET", "/_ping", timeout=self.timeout)
-        raise TimeoutError("the engine is still creating the container")
+        raise TimeoutError("the engine has not finished the request")
 
 
 def _ask(
@@ -104,8 +105,8 @@ def _ask(
     try:
         with closing(_Connection(socket_path, timeout)) as connection:
             connection.request(method, path + query, data, headers or {})
-            if path.endswith("/containers/create"):
-                connection.wait_for_creation()
+            if path.endswith(("/containers/create", "/changes")):
+                connection.wait_for_slow_work()
             found = connection.getresponse()
             response._content = found.read()
     except (OSError, http.client.HTTPException) as error:
