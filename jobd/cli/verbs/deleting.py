@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 import click
 
@@ -17,8 +18,14 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, one_definition, split_kind
 from jobd.cli.verbs.kinds import load
 from jobd.client.definition_names import Definition
-from jobd.client.endpoints import Ops, endpoint_named
+from jobd.client.endpoints import Ops
 from jobd.client.left_records import deleting
+
+_REQUESTS: Final = {
+    "pipeline": Ops.delete_pipeline,
+    "schedule": Ops.delete_schedule,
+    "trigger": Ops.delete_trigger,
+}
 
 
 @click.command()
@@ -61,7 +68,7 @@ def _delete(session: Session, keys: Iterable[str], if_match: int | None = None) 
             hook = session.current.call(Ops.get_hook(name))
             load("jobd.cli.triggers.hook:delete_hook")(session, hook, if_match)
             continue
-        session.client.run(deleting(endpoint_named(f"delete_{kind}"), name, if_match))
+        session.client.run(deleting(_REQUESTS[kind], name, if_match))
         say_changed(key, "deleted")
         definitions.append(key)
     for key in definitions:  # only now, because they may have named each other
