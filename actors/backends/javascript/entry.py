@@ -1,8 +1,8 @@
 """The verdict on a job in which neither `run` nor `main` has run.
 
-Code without them may be a plain script that works at its top level, or a module that registers functions.
-It may also be a mistake, such as `export function handler`. The job's effects tell these apart.
-No other function is called on a guess: the top level may have called it already.
+Code without them may be a plain script that works at its top level, or a module that registers
+functions. It may also be a mistake, such as `export function handler`. The job's effects tell these
+apart. No other function is called on a guess: the top level may have called it already.
 """
 
 from __future__ import annotations

@@ -100,7 +100,9 @@ _JAVASCRIPT: Final = {
         "The script handled an error and ended before it had called `run` or `main`, so that "
         "function never ran."
     ),
-    "entry_runs_twice": "The script called `run` or `main` after JobD, with `unclear_entry` ignored.",
+    "entry_runs_twice": (
+        "The job ignores `unclear_entry`, and its script called `run` or `main` after JobD had."
+    ),
     "entry_skipped": (
         "The script skipped its own call of `run` or `main`, and didn't stop with `process.exit()`."
     ),

@@ -262,7 +262,8 @@ def test_a_helper_named_run_is_left_alone(export, rest):
     "code",
     [
         f"export {RUN}\nsetTimeout(() => run({{ input: 3 }}), 1)",
-        "const main = (given) => (console.log('called'), 3); export const run = main; setTimeout(main)",
+        "const main = (given) => (console.log('called'), 3);"
+        "export const run = main; setTimeout(main)",
     ],
 )
 def test_a_late_call_is_the_only_call(code):
