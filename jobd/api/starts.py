@@ -9,16 +9,10 @@ from msgspec.structs import replace
 
 from actors.core.schedule import fire_now
 from actors.core.schedule.define import entry_of
-from actors.core.spec.problems import shown
-from actors.core.text.amounts import first_few
 from actors.core.trigger import by_hand
 from actors.core.trigger.definition import find_trigger
 from actors.errors import Forbidden
-from actors.model import keys
-from actors.model.notice import Notice
-from actors.model.spec_warning import SpecWarning
 from actors.model.target import Target
-from jobd.api.base.problem import Place, places_of
 from jobd.api.gateway import Written
 from jobd.api.gateway.schedules import check_input
 from jobd.api.gateway.starts import Fire
@@ -33,7 +27,6 @@ from jobd.api.view_builders.used_values import used_values
 from jobd.api.views.schedule_views import Fired
 
 _Starting = Call[ChangeQuery, FireBody]
-_NAMED_KEYS: Final = 5
 
 ROUTES: Final = Routes()
 
@@ -52,7 +45,7 @@ async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
     """Run a schedule's job now, regardless of its scheduled times."""
     target = entry_of(call.gateway.view, call.path("name")).record.target
     written, new_id = await _start(call, fire_now, target, "fire")
-    return _reply(call, target, written, new_id)
+    return _reply(call, written, new_id)
 
 
 @ROUTES.add(
@@ -83,7 +76,7 @@ async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
     written, new_id = await _start(call, fire, record.target, "fire trigger")
     if record.is_manual and not written.replayed:  # other triggers count their events
         call.gateway.webhooks.counts.fire(name, new_id)
-    return _reply(call, record.target, written, new_id)
+    return _reply(call, written, new_id)
 
 
 def _check_only_input(body: FireBody) -> None:
@@ -110,23 +103,8 @@ async def _start(
     )
 
 
-def _reply(call: _Starting, target: Target | None, written: Written, new_id: str) -> Reply:
+def _reply(call: _Starting, written: Written, new_id: str) -> Reply:
     date, inputs = used_values(call.gateway.view, new_id)
     if not call.principal.may("read"):  # the saved input is a part of the spec
         inputs = ""
-    return once(written, Fired(new_id, written.key, date, inputs, _warnings(call, target)))
-
-
-def _warnings(call: _Starting, target: Target | None) -> list[Place]:
-    """Warn if a start has dropped saved keys. A pipeline keeps the inputs that are left out."""
-    if target is None or target.kind != "job":
-        return []
-    template = call.gateway.view.get(keys.template(target.name))
-    if template is None or not (dropped := call.body.dropped_keys(template.record)):
-        return []
-    text = "this input replaces the saved input, so the job lacks some saved keys"
-    if call.principal.may("read"):
-        text += f": {first_few([*map(shown, dropped)], _NAMED_KEYS)}"
-    remedy = "to keep them, set `merge_input`, or use `--input KEY=VALUE` in jobctl"
-    warning = SpecWarning("$", Notice("dropped_input", text, remedy))
-    return places_of([warning], template.record.ignore)
+    return once(written, Fired(new_id, written.key, date, inputs))

@@ -103,7 +103,7 @@ class Triggers(Section[C]):
         name: str,
         given: Any = None,
         *,
-        merge_input: bool = False,
+        merge_input: bool = True,
         environment: Mapping[str, str] | None = None,
         args: Sequence[str] | None = None,
         tasks: int | None = None,
@@ -112,9 +112,7 @@ class Triggers(Section[C]):
         """Run a saved job or a trigger's job now, with changes for this run. Raises NotFound."""
         fire = Ops.fire_trigger(name).into(Fired)
         changes = {"environment": environment, "args": args, "tasks": tasks}
-        return with_run_changes(
-            fire, files, input=given, merge_input=merge_input or None, **changes
-        )
+        return with_run_changes(fire, files, input=given, merge_input=merge_input, **changes)
 
     @verb
     def pause(self, name: str) -> Operation[None]:

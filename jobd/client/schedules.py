@@ -70,7 +70,7 @@ class Schedules(Section[C]):
         name: str,
         given: Any = None,
         *,
-        merge_input: bool = False,
+        merge_input: bool = True,
         environment: Mapping[str, str] | None = None,
         args: Sequence[str] | None = None,
         tasks: int | None = None,
@@ -79,9 +79,7 @@ class Schedules(Section[C]):
         """Run a schedule's job now, with changes for this run. Raises NotFound, Conflict."""
         fire = Ops.fire_schedule(name).into(Fired)
         changes = {"environment": environment, "args": args, "tasks": tasks}
-        return with_run_changes(
-            fire, files, input=given, merge_input=merge_input or None, **changes
-        )
+        return with_run_changes(fire, files, input=given, merge_input=merge_input, **changes)
 
     @verb
     def backfill(

@@ -75,7 +75,6 @@ def with_run_changes(
         sent = yield from sent_values({"type": "command", "files": files})
         changes["files"] = sent["files"]
     fired: Fired = yield operation.with_body(json_fields(**changes))
-    log_spec_warnings(fired.warnings, is_job=True)
     yield from compare_started("", fired.id, "start")
     return fired
 

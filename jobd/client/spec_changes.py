@@ -21,7 +21,7 @@ _SHORT_FOR: Final = {
     "event": "type",
     "gpu": "count",
 }
-_WHOLE: Final = ("args", "command", "cron", "entrypoint", "input", "type")
+_WHOLE: Final = ("args", "command", "cron", "entrypoint", "type")
 _USERS_OWN: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
 _RIVALS: Final = {
     "shell": ("cmd", "args"),
@@ -72,6 +72,8 @@ def with_setting(
 def _merged(key: str, old: Any, new: Any) -> Any:
     if old is None or new is None or key in _WHOLE:
         return new
+    if key == "input":  # null is a value there
+        return old | new if isinstance(old, dict) and isinstance(new, dict) else new
     old, new = _long_form(key, old), _long_form(key, new)
     if isinstance(new, list):
         return _extended(key, old if isinstance(old, list) else [old], new)

@@ -11,6 +11,7 @@ from typing import Any, Final
 from actors.core.python.app_check import other_app_name
 from actors.core.python.app_name import APP
 from actors.core.python.variables import APP_ENTRY, APP_SETTINGS, DEPLOYED
+from jobd.functions.merged_options import merged_options
 from jobd.notices import ignored_by
 
 APP_VARIABLE: Final = "JOBD_APP"
@@ -101,7 +102,7 @@ class AppKeys:
         """Return keys with others on top. None removes a key, and a name gets the app's prefix."""
         if name := given.get("name"):
             given = given | {"name": f"{self.name}-{name}"[:_NAME_CHARS]}
-        return _merged(keys, given)
+        return merged_options(keys, given)
 
     def of_function(self, defaults: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
         """Return the keys of a function, which needn't use the app's settings for retries."""
@@ -120,7 +121,8 @@ class AppKeys:
     def completed(self, keys: dict[str, Any]) -> dict[str, Any]:
         """Return the keys of a spec, once no more options can follow."""
         if keys.get("durable") and isinstance(keys.get("placement"), Mapping):
-            keys = _merged(keys, {"placement": {"pool": None}})  # that default is for its children
+            # The default pool is for its children.
+            keys = merged_options(keys, {"placement": {"pool": None}})
         resources, placement = keys.get("resources"), keys.get("placement")
         has_pool = isinstance(placement, Mapping) and placement.get("pool")
         has_gpu = isinstance(resources, Mapping) and resources.get("gpu")
@@ -129,7 +131,7 @@ class AppKeys:
             has_gpu or has_pool or is_server or keys.get("pool") or keys.get("interactive")
         )
         own = {"labels": {APP: self.name}, "environment": {APP_VARIABLE: self.name}}
-        return _merged(own | ({"reuse": True} if can_reuse else {}), keys)
+        return merged_options(own | ({"reuse": True} if can_reuse else {}), keys)
 
 
 def member_name(member: Any) -> str:
@@ -148,15 +150,3 @@ def import_warning() -> str:
     if not _declared_names or (stored := os.getenv(APP_VARIABLE)) in _declared_names:
         return ""
     return other_app_name(_declared_names, stored).message
-
-
-def _merged(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:
-    merged = dict(old)
-    for key, value in new.items():
-        if value is None:
-            merged.pop(key, None)
-        elif isinstance(value, Mapping) and isinstance(old.get(key), Mapping):
-            merged[key] = _merged(old[key], value)
-        else:
-            merged[key] = value
-    return merged

@@ -192,17 +192,14 @@ class JobFunction(Generic[P, R, Returned]):
     ) -> JobFunction[P, R, Returned]:
         """Return the same function with other keys in its spec, or with another client.
 
-        Each key replaces the earlier value as a whole. You get a warning if a mapping loses keys.
-        For the functions of an app, mappings are merged instead. `delay`, `at` and
-        `idempotency_key` are short for the keys in `trigger` and `idempotency`.
+        Mappings are merged, and None removes a key. `delay`, `at` and `idempotency_key` are short
+        for the keys in `trigger` and `idempotency`.
         """
         from jobd.functions.spec_keys import as_spec_keys, with_options
 
         changed: JobFunction[P, R, Returned] = object.__new__(type(self))
         vars(changed).update(vars(self), _reloaded=None, _cached=None, _named=None)
-        changed._keys = with_options(
-            self._keys, given := as_spec_keys({**keys}), f"{self.__name__}.options"
-        )
+        changed._keys = with_options(self._keys, given := as_spec_keys({**keys}))
         changed._options = (*self._options, given)
         changed._client = client or self._client
         return changed

@@ -19,7 +19,7 @@ _Error = type[BaseException] | str
 
 class _Shared(TypedDict, total=False):
     description: str | None
-    labels: Mapping[str, str] | None
+    labels: Mapping[str, str | None] | None
     environment: _Section | None
     env_file: _Path | Sequence[_Path] | None
     files: Sequence[_Path | _Section] | None

@@ -65,7 +65,7 @@ class Server:
         from jobd.functions.remote import RemoteServer
 
         current, loaded, declared = declaration_of(cls)
-        merged = with_options(declared, {**keys}, f"{cls.__name__}.deploy")
+        merged = with_options(declared, {**keys})
         handle = RemoteServer(merged["name"], current)  # which checks the methods
         deploy(current, loaded, merged, handle._channel(), check=check)
         return cast("Self", handle)

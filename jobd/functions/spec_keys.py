@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from actors.core.python.app_name import APP
 from actors.core.python.failures import class_name
-from actors.model.notice import Notice
 from actors.model.spec_kind import with_long_retry
 from jobd.functions.app_keys import AppKeys
-from jobd.notices import ignoring, report_once
+from jobd.functions.merged_options import merged_options
 
 NOT_FOR_MAPS: Final = ("trigger", "tasks", "idempotency", "input_schema", "output_schema")
 _SHORT: Final = {
@@ -60,21 +59,8 @@ def as_spec_keys(options: dict[str, Any]) -> dict[str, Any]:
     return keys
 
 
-def with_options(keys: dict[str, Any], options: dict[str, Any], method: str) -> dict[str, Any]:
-    """Replace keys by the options of a method, and warn if a mapping loses some of its keys."""
+def with_options(keys: dict[str, Any], options: dict[str, Any]) -> dict[str, Any]:
+    """Return keys with the options of a method on top."""
     if isinstance(app := keys.get(APP), AppKeys):
         return app.merged(keys, options)
-    if dropped := ", ".join(_dropped(keys, merged := keys | options)):
-        text = f"{method}() drops {dropped}, because it replaces a whole mapping"
-        with ignoring(merged):
-            report_once(Notice("dropped_options", text, "repeat the keys that you want to keep"))
-    return merged
-
-
-def _dropped(old: object, new: object) -> Iterator[str]:
-    if isinstance(old, Mapping) and isinstance(new, Mapping) and new:
-        for key, value in old.items():
-            if key in new:
-                yield from (f"{key}.{inner}" for inner in _dropped(value, new[key]))
-            else:
-                yield str(key)
+    return merged_options(keys, options)

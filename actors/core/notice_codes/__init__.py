@@ -37,6 +37,8 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "database_copied",
         "discarded_deploy",
         "discarded_files",
+        "dropped_input",
+        "dropped_options",
         "entry_guessed",
         "files_left_in_worker",
         "hidden_failure",

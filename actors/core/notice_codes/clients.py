@@ -21,10 +21,6 @@ CODES: Final[dict[str, str]] = {
     "cluster_unavailable": ("The Python client can't reach its cluster, and keeps trying."),
     "damaged_files": ("A backup has a file set whose contents are damaged."),
     "damaged_records": ("A node's replica of a stream has damaged records."),
-    "dropped_options": (
-        "A function's options replaced a mapping, such as `resources`, and left out some of its "
-        "keys."
-    ),
     "foreign_checkpoint": (
         "You resumed by name, and the job of that name comes from another folder."
     ),

@@ -14,10 +14,6 @@ CODES: Final[dict[str, str]] = {
         "A changed rule of an identity provider may give some sign-ins less access, but they keep "
         "their old access until you revoke them."
     ),
-    "dropped_input": (
-        "The input of a [start](starts.md#changes-for-one-run) replaces the job's saved input, and "
-        "lacks some of its keys."
-    ),
     "dropped_settings": (
         "A spec lacks settings of the definition that it replaces, or of the job that it repeats."
     ),

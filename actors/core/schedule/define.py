@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from actors import limits
+from actors.core.job.origin.run_changes import merged_input
 from actors.core.recurrence.count import count_times
 from actors.core.recurrence.times import latest, next_ms
 from actors.core.schedule.turn import Turn
@@ -192,6 +193,8 @@ def backfill(
     turn = Turn(view, name, entry, now_ms)
     asked = Backfill(new_id, from_ms, to_ms, from_ms - 1, at_once)
     if given_input is not None:
+        if schedule.target.kind == "job" and (template := view.get(keys.template(name))):
+            given_input = merged_input(template.record.input, given_input)
         _check_input(Turn(view, name, entry, now_ms), first, given_input)
         asked = msgspec.structs.replace(asked, input=given_input, principal=principal)
     turn.change(backfills=(*schedule.backfills, asked))

@@ -6,10 +6,8 @@ const client = createClient({ baseUrl: process.env.JOBD_URL, auth: process.env.J
 const options = { client, throwOnError: true } as const;
 
 async function start(customer: string) {
-  // Without merge_input, this input would replace the saved input, including its bucket.
-  const body = { input: { customer }, merge_input: true };
+  const body = { input: { customer } };
   const { data } = await fireTrigger({ ...options, path: { name: "report" }, body });
-  for (const warning of data.warnings ?? []) if (!warning.ignored) console.warn(warning.message);
   return data.id;
 }
 

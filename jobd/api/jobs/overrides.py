@@ -43,7 +43,7 @@ class SentFiles(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Changes for this run alone. Where a field is null, the value in the spec is used.
 
-    `input` replaces a job's saved input or, with `merge_input`, only the keys that it has.
+    `input` sets keys of a job's saved input, or replaces that input if `merge_input` is false.
     `environment` adds to a job's variables, and `args` replaces its arguments, or a container's
     `command`. `files` are placed over the saved files, and replace an entry with the same `source`
     and `target`. A pipeline takes only `input`, and a narrow token can give nothing else.
@@ -54,7 +54,7 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     args: list[str] | None = None
     tasks: int | None = None
     files: Annotated[list[SentFiles], msgspec.Meta(max_length=limits.FILE_SOURCES)] = []
-    merge_input: bool = False
+    merge_input: bool = True
 
     @property
     def changes_spec(self) -> bool:
@@ -76,13 +76,6 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         if template is None or not self.merge_input:
             return self.input
         return merged_input(template.input, self.input)
-
-    def dropped_keys(self, template: JobSpec) -> list[str]:
-        """Return the keys of the saved input that the run's input lacks."""
-        if self.input is None or not isinstance(template.input, dict):
-            return []
-        whole = self.input_for(template)
-        return [key for key in template.input if not isinstance(whole, dict) or key not in whole]
 
     def override(self, template: JobSpec) -> JobSpec:
         """Return a changed template with the record of its changes. Raises InvalidInput."""
@@ -134,13 +127,13 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def latest_spec(view: View, job_id: str, job: Job, spec: JobSpec, given: Any = None) -> JobSpec:
-    """Return the current definition with a job's changes. `given` replaces the job's input.
+    """Return the current definition with a job's changes. `given` sets keys of the job's input.
 
     Keys that the definition's own input has gained are added. Raises Conflict, InvalidInput.
     """
     template = replace(find_template(view, job_id, job), idempotency_key=None)
     old = whole(view, spec)
-    edited = old if given is None else replace(old, input=given)
+    edited = old if given is None else replace(old, input=merged_input(old.input, given))
     changes = changes_of_repeat(old, edited)
     if changes is None:  # without a record, only the input counts as the job's own
         return with_input(template, merged_input(template.input, edited.input))
@@ -169,7 +162,9 @@ class OtherArguments(msgspec.Struct, frozen=True):
                 remedy="Change its input with --input instead.",
             )
         old = whole(view, spec)
-        new = with_input(FireBody(args=self.args).override(old), self.input)
+        new = with_input(
+            FireBody(args=self.args).override(old), merged_input(old.input, self.input)
+        )
         changes = changes_of_repeat(old, new)
         return changed_copy(old, replace(new, changes=changes and replace(changes, args=True)))
 

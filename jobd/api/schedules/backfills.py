@@ -30,7 +30,7 @@ class BackfillBody(
     """A range that includes both ends. Each is an RFC 3339 time, or a day in the schedule's zone.
 
     With `at_once`, each job starts without waiting for the previous job to finish. Each job or
-    run gets the `input`. If it is null, the input in the spec is used.
+    run gets the input in the spec, with the keys of `input`.
     """
 
     from_: str

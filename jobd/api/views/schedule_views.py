@@ -101,7 +101,7 @@ class Fired(msgspec.Struct, frozen=True):
     """The job or run that was started manually, with its date.
 
     `inputs_summary` shows its inputs to people, and is empty without the scope `read`.
-    `warnings` say if the given input has dropped keys of a job's saved input.
+    Only a node of 0.9.0 returns `warnings`.
     """
 
     id: str

@@ -36,13 +36,14 @@ def read_argument(text: str) -> bytes:
 def read_input(
     texts: Sequence[str], before: Any = None, schema: Any = None, number: _Number = float
 ) -> Any:
-    """Return an input: the last JSON or file, or else `before`, with each K=V set in it.
+    """Return an input: `before` with the keys of each JSON object, file and K=V.
 
-    The JSON Schema of the input decides whether a V is text. `number` reads the numbers that
-    aren't integers. Raises Failure.
+    Any other JSON replaces the input. The input's JSON Schema decides whether a V is text. `number`
+    reads the numbers that aren't integers. Raises Failure.
     """
-    wholes = [text for text in texts if not _is_pair(text)]
-    value = _whole(wholes[-1], number) if wholes else before
+    value = before
+    for given in (_json(text, number) for text in texts if not _is_pair(text)):
+        value = value | given if isinstance(value, dict) and isinstance(given, dict) else given
     if not (pairs := [text.partition("=") for text in texts if _is_pair(text)]):
         return value
     if not isinstance(value, dict | None):
@@ -61,16 +62,11 @@ def input_key(texts: Sequence[str], spec: Any = None) -> dict[str, Any]:
     return {"input": read_input(texts, old.get("input"), old.get("input_schema"))} if texts else {}
 
 
-def only_sets_keys(texts: Sequence[str]) -> bool:
-    """Return whether --input sets keys of an input, instead of replacing it."""
-    return bool(texts) and all(map(_is_pair, texts))
-
-
 def _is_pair(text: str) -> bool:
     return "=" in text and not text.lstrip().startswith(("{", "[", '"', "@", "="))
 
 
-def _whole(text: str, number: _Number) -> Any:
+def _json(text: str, number: _Number) -> Any:
     try:
         return json.loads(read_argument(text), parse_float=number)
     except (ValueError, RecursionError) as e:

@@ -39,7 +39,7 @@ input_option = click.option(
     "inputs",
     multiple=True,
     metavar="JSON|@FILE|K=V",
-    help="Set the whole input from JSON or a file, or set the key K. V is read as JSON if "
+    help="Set keys of the input from JSON or a file, or set the key K. V is read as JSON if "
     "possible, unless the key's type is text. Repeatable.",
 )
 no_cache_option = click.option(

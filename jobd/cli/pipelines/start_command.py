@@ -12,7 +12,7 @@ from actors.errors import Forbidden, JobdError, NotFound
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.complete import BY_KIND, DEFINITION
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.given_input import input_key, only_sets_keys, read_input
+from jobd.cli.base.given_input import read_input
 from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
     ArgumentsAfterDashes,
@@ -168,11 +168,10 @@ class _Start(NamedTuple):
     def _start_job(self, noun: str, spec: dict[str, Any]) -> ApiReply:
         """`spec` is empty if the token may not read it."""
         changes = self._changes(spec)
-        if not only_sets_keys(self.inputs):
-            return self._call(_FIRE[noun](self.name, body=changes | input_key(self.inputs, spec)))
-        own_keys = read_input(self.inputs, None, spec.get("input_schema"))
-        body = changes | {"input": own_keys, "merge_input": True}
-        return self._call(_FIRE[noun](self.name, body=body))
+        if self.inputs:
+            own_keys = read_input(self.inputs, None, spec.get("input_schema"))
+            changes |= {"input": own_keys, "merge_input": True}  # which 0.9.0 doesn't assume
+        return self._call(_FIRE[noun](self.name, body=changes))
 
     def _changes(self, spec: dict[str, Any]) -> dict[str, Any]:
         changes: dict[str, Any] = {}

@@ -8,7 +8,7 @@ from typing import Any
 from jobd.api.base.exchange import ApiReply
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import joined
-from jobd.cli.base.output import note, note_warnings, print_one
+from jobd.cli.base.output import note, print_one
 from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.stdio import outlive_output
 from jobd.cli.jobs.seen import mark_seen
@@ -49,8 +49,6 @@ def after_start(
         may_be_silent = kind == "job" and (wait or follow)  # and then cron must get no mail
         if not (is_watched() or may_be_silent):
             note(f"jobctl: running {occasion}")
-    if kind == "job":
-        note_warnings(None, made.get("warnings", ()))
     id_ = str(made.get("run_id") or made["id"])
     check_files(client, kind, id_, "start")
     if kind == "job":

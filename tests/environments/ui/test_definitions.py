@@ -105,16 +105,12 @@ def test_the_run_form_shows_values_that_fit_no_simple_field(memory_tab):
     assert (spec["input"], spec["backend"]["command"]) == ([2], ["", "c"])
 
 
-def test_a_run_that_drops_a_saved_key_gets_a_warning(memory_tab):
+def test_a_run_lacks_a_key_that_you_have_deleted_in_the_form(memory_tab):
     tab = memory_tab
     tab.node.call("POST", "/jobs", REPORT | {"input": {"bucket": "b"}, "trigger": "manual"})
     tab.log_in("/definition?name=report")
     tab.press("Run now")
-    tab.dialog.get_by_label("Input, as JSON").fill('{"customer": "c"}')
-    tab.dialog.get_by_role("button", name="Run report").click()
-    expect(tab.dialog).to_contain_text("dropped_input")
-    expect(tab.dialog).to_contain_text("bucket")
-    tab.dialog.get_by_role("button", name="Close").click()
+    tab.confirm({"Input, as JSON": '{"customer": "c"}'})
     assert shown_job(tab)["spec"]["input"] == {"customer": "c"}
 
 

@@ -95,7 +95,6 @@ WITHOUT_COMMAND = [
     "damaged_files",
     "doubtful_registration",
     "download_conflict",
-    "dropped_options",
     "earlier_run_failed",
     "failed_download",
     "file_not_downloaded",

@@ -75,14 +75,6 @@ def test_doubtful_input(spec, follow):
     follow(APPLY, editing("under `required`", "type: object", "type: object, required: [n]"))
 
 
-def test_dropped_input(reader, desk, spec, follow):
-    spec(f"{SAVED}input: {{a: 1, b: 2}}")
-    done(reader, APPLY)
-    step = typing("`--input KEY=VALUE`", "jobctl start a --input a=3")
-    follow("""jobctl start a --input '{"a": 3}'""", step)
-    assert spec_of_newest(desk)["input"] == {"a": 3, "b": 2}
-
-
 def test_dropped_settings(reader, spec, follow):
     spec(f"{JOB}trigger: {{every: 1h}}\ntimeout: 1h")
     done(reader, SUBMIT)

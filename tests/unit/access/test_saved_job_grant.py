@@ -123,9 +123,9 @@ def test_a_repeated_key_names_only_the_tokens_own_job(shop):
         assert (refusal.status, first in str(refusal.json)) == (409, sees)
 
 
-def test_the_warning_about_dropped_keys_names_them_only_to_a_reader(shop):
+def test_a_start_keeps_the_saved_keys_without_showing_them(shop):
     shop.save("ship", input={"bucket": HIDDEN})
-    for token, sees in (shop.site, False), (shop.token, True):
-        answer = shop.call("POST", FIRE, {"input": {"order": 7}}, token=token)
-        assert [warning["code"] for warning in answer["warnings"]] == ["dropped_input"]
-        assert ("bucket" in str(answer), HIDDEN in str(answer)) == (sees, False)
+    answer = shop.call("POST", FIRE, {"input": {"order": 7}}, token=shop.site)
+    assert "bucket" not in str(answer) and HIDDEN not in str(answer)
+    job = shop.call("GET", f"/jobs/{answer['id']}")
+    assert job["spec"]["input"] == {"bucket": HIDDEN, "order": 7}

@@ -1,6 +1,5 @@
 """A run records its changes, which its retries keep and the attention list compares."""
 
-import json
 import re
 import shlex
 from unittest.mock import patch
@@ -149,12 +148,6 @@ def test_pipeline_trigger_asks_for_a_scheduled_input_without_a_default(jobctl, s
 def test_pipeline_trigger_runs_if_the_schedules_inputs_are_the_defaults(jobctl, served):
     scheduled(served, None, {"target": "prod"})
     assert "target=prod" in jobctl("pipeline", "trigger", "p", code=0).err
-
-
-def test_a_template_in_a_schedules_inputs_gets_a_warning(served):
-    schedule = TRIGGERS["schedule"] | {"inputs": {"day": "${run.date}"}}
-    answer = served.api("PUT", "/pipelines/p", PIPELINE | {"schedule": schedule})
-    assert "aren't templates" in json.dumps(answer.json["warnings"])
 
 
 def test_a_narrow_token_starts_its_job_and_its_pipeline(jobctl, served, monkeypatch):

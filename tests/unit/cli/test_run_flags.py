@@ -85,7 +85,7 @@ def test_flags_mean_the_same_with_a_file(served, jobctl, command):
             "environment: {A: 1.10, B: c}",
         ),
         ("labels: {gpu: a}", {"labels": {"gpu": "b"}}, "labels: {gpu: b}"),
-        ("input: {a: 1}", {"input": {"b": 2}}, "input: {b: 2}"),
+        ("input: {a: 1}", {"input": {"b": 2}}, "input: {a: 1, b: 2}"),
         ("timeout_secs: 5", {"timeout": "1m"}, "timeout: 1m"),
         ("on_failure: {type: retry}", {"retry": {"max_attempts": 4}}, "retry: {max_attempts: 4}"),
         ("cache: 7d", {"cache": {"version": "a"}}, "cache: {ttl: 7d, version: a}"),

@@ -268,7 +268,8 @@ def test_a_key_is_set_in_the_input_of_a_spec(served, jobctl, tmp_path, command):
     jobctl("cancel", old)
     (file := tmp_path / "a.json").write_text(json.dumps(spec))
     words = command.replace("OLD", old).replace("FILE", str(file)).split()
-    for given, value in [("n=a=b", {"n": "a=b", "m": 2}), ('"a=b"', "a=b"), (f"@{file}", spec)]:
+    inputs = {"n=a=b": {"n": "a=b", "m": 2}, '"a=b"': "a=b", f"@{file}": spec["input"] | spec}
+    for given, value in inputs.items():
         assert spec_of(served, made(jobctl(*words, "--input", given)))["input"] == value
 
 

@@ -169,20 +169,22 @@ def test_decorating_a_function_loads_no_client_and_no_other_package():
     assert not {"msgspec", "zmq", "inspect"} & set(loaded)
 
 
-def test_options_warns_once_about_the_keys_that_it_drops(caplog):
-    placement = {"labels": {"os": "linux", "disk": "ssd"}}
-    function = Make_Size.options(environment={"DB": "prod"}, placement=placement)
-    function.options(environment={}, retry=None, placement={"labels": {}})
-    function.options(environment={"DB": "test", "DEBUG": "1"})
+@pytest.mark.parametrize(
+    ("key", "old", "new", "merged"),
+    [
+        ("environment", {"DB": "staging", "DRY": "1"}, {"DB": "prod"}, {"DB": "prod", "DRY": "1"}),
+        ("environment", {"DB": "staging", "DRY": "1"}, {"DRY": None}, {"DB": "staging"}),
+        ("environment", None, {"A": "1", "B": None}, {"A": "1"}),
+        ("retry", 2, {"delay": "1s"}, {"max_attempts": 3, "delay": "1s"}),
+        ("retry", {"max_attempts": 9, "delay": "1s"}, 2, {"max_attempts": 3, "delay": "1s"}),
+        ("placement", {"node": "pc"}, {"pool": "big"}, {"pool": "big"}),
+        ("trigger", {"cron": "@daily", "timezone": "UTC"}, {"delay": "1s"}, {"delay": "1s"}),
+        ("output_schema", {"type": "string"}, {"const": None}, {"const": None}),
+    ],
+)
+def test_options_keep_the_other_keys_of_a_mapping(caplog, key, old, new, merged):
+    assert Make_Size.options(**{key: old}).options(**{key: new}).spec()[key] == merged
     assert not caplog.messages
-    for level in "12":
-        changed = function.options(environment={"DEBUG": level})
-        assert changed.spec()["environment"] == {"DEBUG": level}
-    function.options(retry={"delay": "1s"}, placement={"labels": {"os": "linux"}})
-    first, second = caplog.messages
-    assert "environment.DB" in first and "prod" not in first
-    assert "[dropped_options]" in first
-    assert "retry.max_attempts, placement.labels.disk" in second
 
 
 @pytest.mark.parametrize("keys", [{}, {"resources": {"gpu": 1}}, {"reuse": False}])

@@ -178,7 +178,6 @@ ROWS = {
     "cluster_unavailable": waits_for_its_cluster,
     "damaged_files": Elsewhere(JOBCTL, "integration/backup/test_files.py"),
     "damaged_records": Elsewhere(JOBCTL, "integration/consumers/test_damage.py"),
-    "dropped_options": Elsewhere(PYTHON, "unit/python/test_decorator.py"),
     "foreign_checkpoint": Scene(JOBCTL),
     "fragile_cluster": Scene(BOTH),
     "group_beyond_end": Elsewhere(PYTHON, "integration/kafka/test_groups.py"),

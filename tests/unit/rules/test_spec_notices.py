@@ -149,20 +149,6 @@ def retry(first, then=None, flags=()):
     return [Case("retry", provoke)]
 
 
-def start(spec, section):
-    """A row for a start whose input lacks a saved key."""
-
-    def provoke(clients, client, ignore):
-        clients.api("PUT /definitions/a", spec | {"input": {"a": 1, "b": 2}} | ignore)
-        if client == "http":
-            return clients.http(f"POST /{section}/a/fire", {"input": {"a": 3}})
-        if client == "python":
-            return clients.python(lambda own: getattr(own, section).fire("a", {"a": 3}))
-        return getattr(clients, client)('start a --input {"a":3}')
-
-    return [Case(section, provoke)]
-
-
 def of_saved_job(spec, **body):
     def first(clients, ignore):
         clients.api("PUT /definitions/a", spec | ignore)
@@ -332,7 +318,6 @@ ROWS = {
     "changed_dataset": resume(READS_ROWS, READS_ROWS, [dataset(A)], [dataset(B)]),
     "doubtful_input": document(PIPELINE, pipeline(jobs=TYPED_STEPS)),
     "doubtful_sign_ins": [Case("provider", demoting_rule, ("http",), has_spec=False)],
-    "dropped_input": [*start(MANUAL, "triggers"), *start(NIGHTLY, "schedules")],
     "dropped_settings": [
         *document(SUBMIT, NIGHTLY, [("POST /jobs", NIGHTLY | {"timeout": "1h"})]),
         *resume(JOB | {"checkpoint": {}, "timeout": "1h"}, JOB | {"checkpoint": {}}),
@@ -498,14 +483,6 @@ def test_a_warning_is_shown_once_unless_its_spec_ignores_it(
     is_hidden = is_ignored and case.has_spec
     assert shown.count(code) == (0 if is_hidden else 1), shown
     assert (code in clients.ignored) == (is_hidden and client == "http")
-
-
-def test_a_start_that_keeps_the_saved_keys_has_no_warning(clients):
-    clients.api("PUT /definitions/a", MANUAL | {"input": {"a": 1, "b": 2}})
-    for body in {}, {"input": {"a": 3, "b": None}}:
-        assert clients.http("POST /triggers/a/fire", body) == []
-    assert clients.pipe("start a --input a=3") == []
-    assert clients.python(lambda own: own.triggers.fire("a", {"a": 3}, merge_input=True)) == []
 
 
 def test_an_unknown_code_gets_a_suggestion(clients):

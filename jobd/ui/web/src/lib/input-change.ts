@@ -15,12 +15,12 @@ function assignmentOf([key, value]: [string, unknown]) {
 
 /** Return an edited input as a change to the saved input, and as the flags of jobctl. */
 export function inputChange(saved: unknown, json?: string) {
-  if (!json) return { json, merges: false, flags: [] };
-  const whole = { json, merges: false, flags: ["--input", json] };
+  if (!json) return { json, removesKeys: false, flags: [] };
+  const whole = { json, removesKeys: false, flags: ["--input", json] };
   const edited: unknown = parseUserData(json);
   if (!isMapping(saved) || !isMapping(edited)) return whole;
   const removesKeys = Object.keys(saved).some((key) => !Object.hasOwn(edited, key));
-  if (removesKeys) return whole;
+  if (removesKeys) return { ...whole, removesKeys };
 
   const changed = Object.entries(edited).filter(
     ([key, value]) => JSON.stringify(value) !== JSON.stringify(saved[key]),
@@ -29,7 +29,7 @@ export function inputChange(saved: unknown, json?: string) {
   const fitsFlags = assignments.every((assignment) => assignment !== undefined);
   return {
     json: JSON.stringify(Object.fromEntries(changed)),
-    merges: true,
+    removesKeys,
     flags: fitsFlags ? assignments.flatMap((assignment) => ["--input", assignment]) : whole.flags,
   };
 }

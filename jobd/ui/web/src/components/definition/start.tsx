@@ -15,7 +15,6 @@ import {
 } from "@/lib/run-fields";
 import type { DefinitionDetail, Fired, RunBegun, RunDetail } from "@/lib/schema";
 import { Action } from "../action";
-import { SpecWarnings } from "../feedback";
 
 interface Changes {
   /** As JSON. */
@@ -43,9 +42,12 @@ function start(definition: DefinitionDetail, { input, ...others }: Changes): Com
     ...(args ? ["--", ...args] : []),
   ];
   if (kind === "pipeline" && !schedule) return { ...runPipeline(name, change.json), jobctl };
-  const fields = change.merges ? { ...others, merge_input: true } : others;
-  const body = change.json ? jsonText(withTypedField(fields, "input", change.json)) : json(fields);
-  return { ...verb(schedule ? "schedule" : "trigger", "fire", name), ...body, jobctl };
+  const fields = { ...others, merge_input: !change.removesKeys };
+  const body = change.json ? jsonText(withTypedField(fields, "input", change.json)) : json(others);
+  const fire = { ...verb(schedule ? "schedule" : "trigger", "fire", name), ...body };
+  // `jobctl start` keeps every saved key.
+  const api = ["api", "POST", `/${schedule ? "schedules" : "triggers"}/${name}/fire`];
+  return { ...fire, jobctl: change.removesKeys ? [...api, "--data", "@-"] : jobctl };
 }
 
 const repeat = (run: RunDetail, { input }: Changes): Command => ({
@@ -58,11 +60,6 @@ function noteFor(repeats?: RunDetail) {
   const note = "This starts a new run from the first step, for the same date.";
   if (!repeats.outdated) return note;
   return `${note} The pipeline has changed since this run. The new run uses the current definition.`;
-}
-
-function warningsOf(begun: Fired | RunBegun) {
-  const warnings = "run_id" in begun ? [] : begun.warnings;
-  return warnings?.some(({ ignored }) => !ignored) && <SpecWarnings warnings={warnings} />;
 }
 
 interface Props {
@@ -98,7 +95,6 @@ export function Start({ definition, main, repeats }: Props) {
       scopes={["run"]}
       fields={{ ...input.fields, ...args.fields, ...variables.fields, ...tasks.fields }}
       command={command}
-      report={warningsOf}
       goTo={(begun: Fired | RunBegun) => pageOf(work, "run_id" in begun ? begun.run_id : begun.id)}
     />
   );
