@@ -262,7 +262,7 @@ class Consumers(StoreActor):
             yield Ask(addresses.TOPIC_ROUTER, fetch, _Copying(key, failure))
             return
         try:
-            topic = Topic(self.new_id(), 1, now_ms)
+            topic = Topic(self.new_id(), 1, now_ms, retention_ms=0)
             yield from self.submit(key, create_topic(self.view, self._peers.voters(), name, topic))
         except Busy as error:
             self._learn(key, Known(obstacle=f"{name} can't be created: {error.message}"))

@@ -9,6 +9,7 @@ them in `added`. That field has the codes that `ignore` has gained, and these na
 - `depends`: a step also runs if a step that it needs was skipped.
 
 A job's record already has its shell and its umask, so `added` only says that nobody chose them.
+The record of a stream's job also has its empty `stdin`, which stays while `added` has any key.
 """
 
 from __future__ import annotations

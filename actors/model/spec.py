@@ -143,6 +143,8 @@ class Trigger(msgspec.Struct, frozen=True, array_like=True, gc=False):
     stream: StreamSource | None = None
     serve: ServeSource | None = None
     manual: bool = False  # it is never stored: a template has no trigger
+    # It is never stored either: which of `stdin` and `start_from` a stream's job has by default.
+    implied: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, record: TriggerRecord) -> Trigger:

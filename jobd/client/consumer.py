@@ -36,7 +36,7 @@ class _Consumer(Generic[C]):
         topic: str,
         group: str,
         *,
-        start_from: StartFrom = "latest",
+        start_from: StartFrom | None = None,
         auto_commit: bool = True,
         timeout_s: float = 10.0,
     ) -> None:
@@ -67,6 +67,7 @@ class Consumer(_Consumer["Client"]):
     """A group member for use by one thread. Close it from any thread, or use `with`.
 
     A new group starts at `start_from`: "earliest", "latest", a timestamp or {partition: offset}.
+    Without that, a topic that has records raises Conflict.
     With `auto_commit`, a record counts as processed when you request the next one, or when the
     `with` block ends without an exception. It is then committed in the background. That commits
     unfinished records if your code:

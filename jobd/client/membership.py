@@ -21,7 +21,6 @@ from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from actors.core.text.left_records import rewind_advice, skipped_text
 from actors.errors import Conflict, Corrupt, JobdError, NotFound
 from actors.model.notice import Notice
 from jobd.api.base.message import ApiReply
@@ -29,7 +28,7 @@ from jobd.api.views.group_views import Assignment
 from jobd.api.views.topic_views import END, NEXT, START
 from jobd.client.endpoints import Ops
 from jobd.client.groups import StartFrom
-from jobd.client.json_value import json_of
+from jobd.client.json_value import json_fields, json_of
 from jobd.client.lost_data import removed_records
 from jobd.client.operation import Operation, as_it_is
 from jobd.client.prefetch import Chunk, Consumed, Held, Prefetch
@@ -51,7 +50,7 @@ class Terms(NamedTuple):
 
     topic: str
     group: str
-    start_from: StartFrom
+    start_from: StartFrom | None
     auto_commit: bool
     timeout_s: float
 
@@ -84,26 +83,10 @@ class Membership:
 
     async def join(self) -> None:
         """Become a member. Raises NotFound, Conflict, InvalidInput."""
-        topic, group = self._terms.topic, self._terms.group
-        skipped = await self._records_to_skip()
         await self._adopt(await self._client.call(self._joining()))
-        if skipped:
-            text = skipped_text(topic, group, skipped)
-            report(Notice("skipped_records", text, rewind_advice(topic, group)))
         self._spawn(self._keep_lease())
         if self._terms.auto_commit:
             self._spawn(self._keep_committing())
-
-    async def _records_to_skip(self) -> int:
-        """Return the size of the topic if joining will create a group that starts at its end."""
-        topic, group = self._terms.topic, self._terms.group
-        if self._terms.start_from == "latest":
-            with suppress(JobdError):  # joining gives the error
-                try:
-                    await self._client.call(Ops.get_group(topic, group))
-                except NotFound:
-                    return int((await self._client.call(Ops.get_topic(topic)))["records"])
-        return 0
 
     def pop(self, most: int) -> list[Consumed]:
         """Hand out records of the chunk in hand; those before them count as processed."""
@@ -287,7 +270,7 @@ class Membership:
 
     def _joining(self) -> Operation[Assignment]:
         timeout_ms = int(self._terms.timeout_s * 1000)
-        body = json_of({"start_from": self._terms.start_from, "timeout_ms": timeout_ms})
+        body = json_fields(start_from=self._terms.start_from, timeout_ms=timeout_ms)
         return Ops.join_group(*self._member, body=body).into(Assignment)
 
     def _heartbeat(self, wait_s: float) -> Operation[Assignment]:

@@ -9,6 +9,7 @@ from actors.core.attention.earlier_defaults import added_keys, template_name
 from actors.core.dag.definition import current_plan
 from actors.core.dag.step_files import refer_to_sets
 from actors.core.define.stored import is_defined
+from actors.core.spec.stream import can_read_stdin
 from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.errors import NotFound
@@ -31,7 +32,11 @@ def give_new_defaults(view: View, key: str, now_ms: int) -> Txn | None:
     place = keys.template(template_name(key))
     template = view.get(place)
     assert template is not None, "it has added keys"
-    put = (place, encode(with_new_defaults(template.record)))
+    spec, trigger = with_new_defaults(template.record), view.get(keys.trigger(keys.last(key)))
+    if keys.kind(key) == "trigger" and trigger and trigger.record.stream:
+        can_read = can_read_stdin(spec.type, spec.backend, is_in_pool=bool(spec.placement.pool))
+        spec = replace(spec, stdin="input") if can_read and "stdin" not in spec.source else spec
+    put = (place, encode(spec))
     return Txn((as_read(view, place),), (put,), now_ms=now_ms)
 
 

@@ -74,6 +74,8 @@ def put_trigger(writing: Writing, spec: TriggerSpec) -> Txn:
     """Return the change that stores a standalone trigger, or the trigger of a job."""
     view, request = writing.view, writing.request
     record = trigger_record(writing, spec)
+    if writing.keeps_defaults and spec.template and "stdin" in spec.implied:
+        spec = spec._replace(template=replace(spec.template, stdin="null"))
     # Applying the same file again must neither restart a server nor change the trigger's token.
     is_applied = isinstance(request.owner, Files)
     if is_applied and has_trigger(writing, record) and _has_template(writing, spec.template):

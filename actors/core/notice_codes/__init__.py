@@ -55,6 +55,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "own_file_replaced",
         "pins_replaced",
         "unpinned",
+        "unread_batch",
         "unreplaced_files",
         "unrestored_definitions",
         "unused_url_part",

@@ -48,7 +48,8 @@ CODES: Final[dict[str, str]] = {
         "them, because your clone may be outdated."
     ),
     "left_records": (
-        "You have deleted a stream trigger or its topic, but some records were unprocessed."
+        "You have deleted or moved a stream trigger, or deleted its topic, but some records were "
+        "unprocessed."
     ),
     "log_expired": ("The log that you asked for is older than the retention period."),
     "lost_membership": (

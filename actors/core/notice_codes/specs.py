@@ -56,10 +56,6 @@ CODES: Final[dict[str, str]] = {
         "A narrow token can start this pipeline, and its inputs can decide what a step runs or "
         "can reach."
     ),
-    "skipped_records": (
-        "A trigger or a `Consumer` won't get some records of a topic, because its new group starts "
-        "after them, or because they wait in its former group."
-    ),
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",
     "uncollected_artifacts": (
@@ -80,10 +76,6 @@ CODES: Final[dict[str, str]] = {
     "unnamed_results": (
         "A job copies its checkpoint to another machine, but names no artifacts. After a success, "
         "only its own node has its files."
-    ),
-    "unread_batch": (
-        "A stream trigger's command has no `stdin: input`, and neither it nor its sent files "
-        "mention `JOBD_INPUT`."
     ),
     "unrequested_gpu": "A container has a variable that chooses GPUs, but asks for no GPU.",
     "unshared_limit": (
@@ -119,6 +111,7 @@ REFUSALS: Final[dict[str, str]] = {
     ),
     "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
     "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
+    "skipped_records": "A new group has no `start_from`, although its topic has records.",
     "stored_copy_differs": (
         "Your spec has a path and a stored copy, which wins, but the files at that path differ."
     ),

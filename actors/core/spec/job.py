@@ -52,7 +52,7 @@ from actors.core.spec.problems import (
     shown,
 )
 from actors.core.spec.serve import check_server
-from actors.core.spec.stream import BATCH_RETRY, with_name
+from actors.core.spec.stream import BATCH_RETRY, can_read_stdin, lacks_start, with_name
 from actors.core.spec.template import fill
 from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.core.spec.unfilled_templates import may_have_templates, unfilled_in_job
@@ -504,7 +504,13 @@ def _take_stream(obj: Values, values: Values, problems: Problems) -> None:
     if trigger.stream is None or not problems.clean("trigger", "name"):
         return
     source = with_name(trigger.stream, values["name"], ("trigger", "stream"), problems)
-    values["trigger"] = Trigger(stream=source)
+    implied = ["start_from"] if lacks_start(obj["trigger"]["stream"]) else []
+    is_in_pool = bool(getattr(values.get("placement"), "pool", None))
+    can_read = can_read_stdin(values.get("type", ""), obj, is_in_pool=is_in_pool)
+    if can_read and "stdin" not in values and not values.get("interactive"):
+        values["stdin"] = "input"
+        implied.append("stdin")
+    values["trigger"] = Trigger(stream=source, implied=tuple(implied))
     values.setdefault("retry", BATCH_RETRY)
     if not values.setdefault("idempotent", True):
         problems.add(

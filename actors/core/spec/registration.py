@@ -12,7 +12,7 @@ from actors.core.spec.kinds import JSON, Field, durations, record, text
 from actors.core.spec.problems import Problems, TooManyProblemsError
 from actors.core.spec.schedule import SCHEDULE
 from actors.core.spec.sources import EVENT
-from actors.core.spec.stream import REGISTERED_STREAM, with_name
+from actors.core.spec.stream import REGISTERED_STREAM, lacks_start, with_name
 from actors.model.ids import ID_RE
 from actors.model.recurrence import Overlap
 from actors.model.spec import Placement, Retry
@@ -35,6 +35,7 @@ class RegistrationSpec(NamedTuple):
     retry: Retry | None = None  # None: that of the registering job
     timezone: str = ""
     placement: Placement | None = None  # None: the labels of the registering job
+    lacks_start: bool = False  # its stream has no `startFrom`
 
 
 _FUNCTION: Final = JS.form["function"].kind
@@ -76,6 +77,7 @@ def parse_registration(source: bytes, name: str) -> RegistrationSpec:
         found = _MAPPING.read(value, (), reading.problems)
         if found and "stream" in found:
             found["stream"] = with_name(found["stream"], name, ("stream",), reading.problems)
+            found["lacks_start"] = lacks_start(value["stream"])
     reading.problems.raise_if_any(reading.place, "registration")
     cron = found.pop("cron", ())
     return RegistrationSpec(**found, cron=(cron,) if type(cron) is str else tuple(cron))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -78,8 +79,7 @@ _FIELDS: Final = {
     "start_from": Field(
         "start_from",
         START,
-        "where a new group starts: earliest, latest, a timestamp, or offsets by partition",
-        "latest",
+        "where a new group starts, which you must say if its topic has records",
     ),
     "batch_size": Field(
         "batch_size",
@@ -116,6 +116,21 @@ _IN_SCRIPTS: Final = {
 }
 STREAM: Final = record(_FIELDS, StreamSource, ("topic",))
 REGISTERED_STREAM: Final = record(_FIELDS | _IN_SCRIPTS, StreamSource, ("topic",))
+
+
+def lacks_start(written: Mapping[str, Any]) -> bool:
+    """Return whether a written `stream` leaves open where a new group starts."""
+    return written.get("start_from") is None and written.get("startFrom") is None
+
+
+def can_read_stdin(type_: str, backend: Mapping[str, Any], *, is_in_pool: bool) -> bool:
+    """Return whether a job gets its records on standard input by default.
+
+    A function gets them as an argument, and a Pod has no standard input.
+    """
+    if type_ == "container":
+        return not is_in_pool
+    return type_ in ("command", "python", "wasm") and not backend.get("function")
 
 
 def with_name(source: StreamSource, name: str, path: Path, problems: Problems) -> StreamSource:

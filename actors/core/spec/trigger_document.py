@@ -63,6 +63,7 @@ class TriggerSpec(NamedTuple):
     stream: StreamSource | None = None
     serve: ServeSource | None = None
     warnings: tuple[SpecWarning, ...] = ()
+    implied: tuple[str, ...] = ()  # as in `Trigger`
 
     @property
     def ignore(self) -> list[str]:
@@ -74,7 +75,8 @@ class TriggerSpec(NamedTuple):
         """Return the trigger that a job's spec defines."""
         own, template = spec.trigger, replace(spec, trigger=Trigger())
         target = Target("job", spec.name)
-        return cls(own.events, own.webhook, target, "", template, {}, own.stream, own.serve)
+        sources = own.stream, own.serve
+        return cls(own.events, own.webhook, target, "", template, {}, *sources, (), own.implied)
 
 
 def trigger_schema() -> dict[str, Any]:

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from actors.core.text.amounts import count
+
+START_ADVICE: Final = "set `start_from: earliest` to process them, or `latest` to skip them"
 
 
 def backlog_text(waiting: int, letters: int) -> str:
@@ -18,15 +22,9 @@ def left_text(trigger: str, topic: str, group: str, waiting: int, letters: int) 
 
 
 def skipped_text(topic: str, group: str, skipped: int) -> str:
-    """Say how many records a new group starts after."""
-    return (
-        f"the new group {group} skips {count(skipped, 'record')} that the topic {topic} already has"
-    )
-
-
-def rewind_advice(topic: str, group: str) -> str:
-    """Say how a group gets the records that it has skipped."""
-    return f"to process the whole topic, run `jobctl stream reset {topic} {group} --to earliest`"
+    """Say how many records a new group would start after."""
+    records = count(skipped, "record")
+    return f"the new group {group} would skip {records} that the topic {topic} already has"
 
 
 def takeover_advice(topic: str, group: str, letters: int) -> str:

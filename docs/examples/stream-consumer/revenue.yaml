@@ -18,6 +18,5 @@ type: command
 cmd: python3
 args: [revenue.py]
 files: [revenue.py]
-stdin: input
 trigger:
   stream: {topic: sales, start_from: earliest, batch_size: 100, batch_timeout: 1s}

@@ -30,7 +30,7 @@ from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
 from jobd.api.gateway.definitions import Expected
 from jobd.api.jobs.code_check import check_code
-from jobd.api.jobs.consumer_warnings import consumer_warnings
+from jobd.api.jobs.consumer_warnings import check_trigger_start, consumer_warnings
 from jobd.api.jobs.fit import fit_warnings
 from jobd.api.jobs.jobs import YAML, read_spec
 from jobd.api.jobs.references import definition_warnings
@@ -192,7 +192,9 @@ async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[SpecWarning
     request = request._replace(owner=owner, may_replace=call.query.replace, saver=saver_of(call))
     if _changes_trigger(call.gateway.view, request):
         source = request.spec.stream if isinstance(request.spec, TriggerSpec) else None
-        warnings += await consumer_warnings(call.gateway, request.name, source, request.job)
+        warnings += await consumer_warnings(call.gateway, request.name, source)
+    if isinstance(request.spec, TriggerSpec):
+        await check_trigger_start(call.gateway, request.spec)
     return request, warnings
 
 

@@ -12,6 +12,7 @@ from actors import addresses
 from actors.controllers.leases import Heard
 from actors.core.consumer.consumer import trigger_of
 from actors.core.store.txn import Txn, absent, with_checks
+from actors.core.text.left_records import START_ADVICE, skipped_text
 from actors.core.topic import balance, cursors, members, seats
 from actors.core.topic.groups import (
     Found,
@@ -149,9 +150,12 @@ class Groups:
     # -- members
 
     async def join(
-        self, topic_name: str, name: str, id_: str, timeout_ms: int, start: Start
+        self, topic_name: str, name: str, id_: str, timeout_ms: int, start: Start | None
     ) -> None:
-        """Add a member to a group, which is made at `start` if there is none. Raises Conflict."""
+        """Add a member to a group, which is made at `start` if there is none.
+
+        Raises Conflict, also if a new group has no start, but its topic has records.
+        """
         topic = await self._ensure(topic_name, name, start, is_placed=True)
 
         def decide() -> Txn:
@@ -310,13 +314,19 @@ class Groups:
 
     # -- what they share
 
-    async def _ensure(self, topic_name: str, name: str, start: Start, *, is_placed: bool) -> Topic:
+    async def _ensure(
+        self, topic_name: str, name: str, start: Start | None, *, is_placed: bool
+    ) -> Topic:
         """Create a group of clients at a start, unless it exists. Return its topic."""
         await self._writer.catch_up()
         topic = find_topic(self._view, topic_name)
         key = keys.group(topic.id, name)
         if self._view.get(key) is None:
-            offsets = await self.resolve(topic, start)
+            if start is None and (skipped := await self.count_records(topic)):
+                await self._writer.catch_up()  # another member may have just created the group
+                if self._view.get(key) is None:
+                    raise Conflict(f"{skipped_text(topic_name, name, skipped)}; {START_ADVICE}")
+            offsets = await self.resolve(topic, start or Start("earliest"))
             await self._writer.write(
                 lambda: (
                     self._view.get(key)
@@ -366,6 +376,11 @@ class Groups:
         """Return the offset of a start in each partition. Raises InvalidInput, Unavailable."""
         check_start(topic, start)
         return offsets_of(start, await self._ask(questions(topic, start)))
+
+    async def count_records(self, topic: Topic) -> int:
+        """Return how many records a topic has. Raises Unavailable."""
+        asked = {number: Describe(topic.partition_id(number)) for number in range(topic.partitions)}
+        return sum(each.records for each in (await self._ask(asked)).values())
 
     async def _bounds(self, topic: Topic, numbers: Collection[int]) -> dict[int, Fetched]:
         """Return where partitions start and end. Unlike a `Describe`, this reads no file."""

@@ -8,6 +8,7 @@ from msgspec.structs import asdict, replace
 
 from actors.core.spec.quantity import UNIT_MS
 from actors.core.spec.shebang import script_in, written_script
+from actors.core.spec.stream import can_read_stdin
 from actors.core.text.sizes import UNIT_BYTES, exact_text
 from actors.model.job_files import Artifacts
 from actors.model.spec import SAVE_GRACE_MS, JobSpec, NodeLost, Trigger
@@ -62,6 +63,10 @@ def written_job(spec: JobSpec) -> dict[str, Any]:
             del fields["kill_grace_ms"]
     if spec.trigger.stream is not None:  # its jobs are retried by default
         fields.setdefault("retry", {"max_attempts": spec.retry.max_attempts})
+        if "stdin" in spec.trigger.implied:
+            del fields["stdin"]
+        elif can_read_stdin(spec.type, spec.backend, is_in_pool=bool(spec.placement.pool)):
+            fields["stdin"] = spec.stdin
     if spec.concurrency:
         fields["concurrency"] = list(map(_with_units, fields["concurrency"]))
     if spec.files:
@@ -145,6 +150,8 @@ def _source(trigger: Trigger) -> dict[str, Any]:
         rest = _given(wait_ms=hook.wait_ms, filter=dict(hook.where))
         return {"webhook": {"path": hook.path, "auth": auth, **rest}}
     if stream := trigger.stream:
+        if "start_from" in trigger.implied:
+            return {"stream": normal_form(stream)}
         start = stream.start_from
         places = {"time": stamp(start.time_ms), "offsets": {str(k): n for k, n in start.offsets}}
         return {"stream": normal_form(stream) | {"start_from": places.get(start.at, start.at)}}

@@ -55,10 +55,11 @@ class GroupSkip(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class Joining(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A request to join a group.
 
-    `start_from` applies only if the group is new. `timeout_ms` is the length of the member's lease.
+    `start_from` applies only to a new group, which needs it if the topic has records. `timeout_ms`
+    is the length of the member's lease.
     """
 
-    start_from: StartFrom = "latest"
+    start_from: StartFrom = msgspec.UNSET
     timeout_ms: Annotated[int, Meta(ge=1_000, le=limits.MEMBER_TIMEOUT_S * 1_000)] = 10_000
 
 
@@ -170,7 +171,8 @@ async def join_group(call: Call[ChangeQuery, Joining]) -> Reply:
 
     You choose the member's id. An existing member with the same id is replaced.
     """
-    start, id_ = _start(call.body.start_from), _member_id(call)
+    given, id_ = call.body.start_from, _member_id(call)
+    start = None if given is msgspec.UNSET else _start(given)
     await call.gateway.groups.join(*_names(call), id_, call.body.timeout_ms, start)
     return _assignment(call)
 

@@ -12,7 +12,7 @@ from actors.core.spec.registration import parse_registration, registration_schem
 from actors.model import keys
 from actors.model.unpinned import RunsOn
 from jobd.api.base.reading import read_text
-from jobd.api.jobs.consumer_warnings import consumer_warnings
+from jobd.api.jobs.consumer_warnings import check_start, consumer_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery
@@ -52,6 +52,9 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     name = name_of(call.path("name"))
     spec = await read_text(lambda: parse_registration(call.body, name), len(call.body))
     call.principal.check_defines()
+    if spec.stream is not None and spec.lacks_start:
+        job = call.gateway.view.get(keys.spec(spec.job))
+        await check_start(call.gateway, spec.stream, job.record.ignore if job else (), "$.stream")
     warnings = await consumer_warnings(call.gateway, name, spec.stream)
     revision, of_edit = await call.gateway.registrations.put(
         name, spec, principal=call.principal.token_id

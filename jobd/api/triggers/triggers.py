@@ -30,7 +30,7 @@ from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.gateway.definitions import Expected
-from jobd.api.jobs.consumer_warnings import consumer_warnings
+from jobd.api.jobs.consumer_warnings import check_trigger_start, consumer_warnings
 from jobd.api.jobs.jobs import YAML
 from jobd.api.jobs.references import definition_warnings
 from jobd.api.routing.call import Call, Reply
@@ -116,7 +116,8 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     if spec.target is not None:
         call.principal.check_defines()
     request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
-    warnings = await consumer_warnings(call.gateway, name, spec.stream, spec.template)
+    await check_trigger_start(call.gateway, spec)
+    warnings = await consumer_warnings(call.gateway, name, spec.stream)
     warnings += with_pipeline_warnings(call.gateway.view, spec.warnings, spec.target, spec.events)
     refuse_certain(marked(warnings, spec.ignore))
     revision, of_edit = await call.gateway.definitions.save(

@@ -30,7 +30,7 @@ from tests.integration.advice.quick_reader import (
     spec_of_newest,
     suggested,
 )
-from tests.integration.advice.reader import command, setting
+from tests.integration.advice.reader import command
 from tests.unit.cli.conftest import jobctl, served
 from tests.unit.deploys.shop import GPU, Shop
 from tests.unit.rules import scenes
@@ -85,7 +85,7 @@ def test_dropped_settings(reader, spec, follow):
 def test_old_input(reader, desk, spec, follow):
     spec(f"{SAVED}input: {{a: 1}}")
     done(reader, APPLY)
-    desk.served.api("POST", "/triggers/a/fire", {"input": {"a": 3}})
+    desk.served.api("POST", "/triggers/a/fire", {"input": {"a": 3}, "merge_input": False})
     spec(f"{SAVED}input: {{a: 2}}")
     done(reader, APPLY)
     follow(f"jobctl retry {fail_newest(desk)} --latest", typing("`jobctl start`", "jobctl start a"))
@@ -186,7 +186,7 @@ def lag(desk, group):
 
 def test_skipped_records(desk, spec, follow, orders):
     spec(f"{JOB}stdin: input\ntrigger: {{stream: {{topic: orders}}}}")
-    follow(APPLY, command(then=APPLY))
+    follow(APPLY, editing("`start_from: earliest`", "orders", "orders, start_from: earliest"))
     assert lag(desk, "a") == 1
 
 
@@ -218,11 +218,6 @@ def test_missed_event(desk, follow):
 
     follow(f"jobctl get run/{run.id}", approve)
     assert desk.served.do(open_tasks, node)
-
-
-def test_unread_batch(spec, follow):
-    spec(f"{JOB}trigger: {{stream: {{topic: new}}}}")
-    follow(APPLY, setting("stdin"))
 
 
 @pytest.mark.parametrize(

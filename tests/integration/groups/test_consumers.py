@@ -190,15 +190,11 @@ def test_a_consumer_names_the_records_that_retention_has_removed(
     assert "[records_removed]" in said
 
 
-def test_a_new_group_says_once_that_it_skips_the_backlog(node, topic, client, caplog):
-    Consumer(client, topic.name, "before").close()
+def test_a_new_group_skips_no_backlog_unasked(topic, client):
+    Consumer(client, topic.name, "g").close()
     topic.produce(1)
-    Consumer(client, topic.name, "whole", start_from="earliest").close()
-    for _ in range(2):
-        Consumer(client, topic.name, "g").close()
-    (warning,) = (line for line in caplog.messages if "[skipped_records]" in line)
-    assert "the new group g skips 2 records" in warning
-    Jobctl(node.data)(*warning.split("`")[1].split()[1:], code=0)
+    with pytest.raises(Conflict, match="would skip 2 records"):
+        Consumer(client, topic.name, "late")
     with Consumer(client, topic.name, "g") as consumer:
         assert sorted(places(consumer, 2)) == [(0, 0), (1, 0)]
 

@@ -98,7 +98,7 @@ def test_many_members_may_join_at_once(topic: Topic) -> None:
 
 def test_a_reset_fences_commits_and_a_dry_run_changes_nothing(topic: Topic) -> None:
     topic.produce(5)
-    generation = join(topic, "a")["generation"]
+    generation = join(topic, "a", start_from="latest")["generation"]
     moves = [{"partition": 1, "before": 5, "after": 2}]
     assert topic.call("PUT", body={"start_from": {"1": 2}, "dry_run": True})["partitions"] == moves
     assert topic.offsets() == [5, 5] and not topic.told("group_reset")

@@ -324,8 +324,7 @@ def _by_webhook(site, more):
 
 def _consumed(site, more):
     site.served.api("PUT", "/streams/orders", {})
-    reads = {"environment": more.get("environment", {}) | {"RECORDS_IN": "JOBD_INPUT"}}
-    site.submit(more | reads, trigger={"stream": {"topic": "orders", "batch_size": 1}})
+    site.submit(more, trigger={"stream": {"topic": "orders", "batch_size": 1}})
 
     def take(state, count, now_ms):
         ((key, cursor),) = state.scan(keys.CURSORS)

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import NamedTuple, get_args, get_type_hints
 
 import pytest
+import yaml
 
 from actors import addresses, limits
 from actors.controllers import group_lags
@@ -43,8 +44,8 @@ from tests.support.crossing import covering, pairs_of, values_of
 from tests.support.seeds import chosen_seeds
 from tests.unit.memory.health import deliver_alerts, record_health
 from tests.unit.memory.topics import topics_of
-from tests.unit.rules.project import COMMAND, FILES, FOLDER, write_project
-from tests.unit.rules.specs import codes_in
+from tests.unit.rules.project import COMMAND, FILES, write_project
+from tests.unit.rules.specs import FUNCTION, codes_in
 from tests.unit.rules.work import on_terminal, open_tasks, set_level
 
 pytestmark = pytest.mark.slow
@@ -119,7 +120,7 @@ class Shop:
     def commit(self, decide):
         self.served.do(lambda: self.node.commit(decide()))
 
-    def write(self, spec=COMMAND | {"stdin": "input"}, name="ship", **stream):
+    def write(self, spec=COMMAND, name="ship", **stream):
         stream = {"topic": "orders", "batch_timeout": "0s"} | stream
         own = {"name": name, "retry": {"max_attempts": 1}, "trigger": {"stream": stream}}
         Path("ship.json").write_text(json.dumps(spec | own))
@@ -182,7 +183,7 @@ class Shop:
         self.node.clock.monotonic_ms += int(days * DAY_MS)
 
     def await_retention(self):
-        until(lambda: not any(each["records"] for each in self.call("GET", "/streams")["items"]))
+        until(lambda: not self.call("GET", "/streams/orders")["records"])
 
     def live_through(self, between):
         node, now_ms = self.node, self.node.clock.time_ms
@@ -290,7 +291,8 @@ def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
     shop.live_through(case.between)
 
     status, alert, missing = shop.status(case.client), shop.alerts[-1], shop.missing
-    is_lost = is_unread or case.between == "week"
+    has_letters = case.on_failure == "dead_letter" and not is_unread
+    is_lost = is_unread or (case.between == "week" and not has_letters)
     assert missing == (3 if is_unread else 2)
     assert told_at_once == 1
     assert len(shop.alerts) == told_at_once or case.between == "week"
@@ -301,7 +303,7 @@ def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
             assert is_lost or "1 partition paused" in text
             continue
         assert counted_in(text, expired=False) == missing, text
-        assert f"before {last_day:%Y-%m-%d}" in text
+        assert (f"before {last_day:%Y-%m-%d}" in text) != has_letters
         reason = {"fails": "exit code 1", "is cancelled": "by you", "is a loop": "--allow-loops"}
         assert reason[case.trouble] in text
     assert COMMANDS.findall(status) == COMMANDS.findall(alert)
@@ -366,6 +368,7 @@ def test_a_pause_hides_no_dead_letter(shop):
 
 def test_a_late_redrive_hides_no_expired_dead_letter(shop):
     with_dead_letter(shop)
+    shop.call("PUT", "/streams/orders.dlq.ship", {"retention": "7d"})
     shop.pass_days(4)
     shop.produce(2)
     shop.work()
@@ -412,16 +415,30 @@ def test_a_group_shows_a_batch_that_waits_and_records_that_have_expired(shop):
 # -- saving and deleting
 
 
-@pytest.mark.parametrize("start_from", ["latest", {"0": 2}])
-def test_a_new_group_counts_the_records_that_it_skips(shop, start_from):
+@pytest.mark.parametrize("route", ["POST /jobs", "PUT /triggers/ship", "PUT /definitions/ship"])
+def test_a_new_group_on_a_topic_with_records_needs_a_start(shop, route):
     shop.produce(1, 2, 3)
-    shop.write(start_from=start_from)
-    said = shop.apply()
-    shop.work()
-    assert f"skips {shop.missing} records" in said
+    shop.write()
+    refusal = shop.served.api(*route.split(), json.loads(Path("ship.json").read_text()))
+    assert refusal.status == 422 and "skip 3 records" in refusal.json["detail"]
+    assert not shop.call("GET", "/streams/orders/groups")["items"]
+    shop.write(start_from="latest")
     assert not codes_in(shop.apply())
-    shop.follow(said)
-    assert not shop.missing
+    shop.write()
+    assert not codes_in(shop.apply())
+
+
+def test_so_does_a_new_group_of_clients(shop):
+    shop.call("PUT", "/streams/orders/groups/early/members/a", {})
+    shop.produce(1)
+    assert shop.served.api("PUT", "/streams/orders/groups/late/members/a", {}).status == 409
+    shop.call("PUT", "/streams/orders/groups/late/members/a", {"start_from": "latest"})
+    shop.call("PUT", "/streams/orders/groups/early/members/b", {})
+
+
+def test_a_dead_letter_has_no_age_limit(shop):
+    with_dead_letter(shop)
+    assert shop.call("GET", "/streams/orders.dlq.ship")["retention_ms"] is None
 
 
 def test_a_new_group_that_skips_nothing_has_no_warning(shop):
@@ -445,15 +462,15 @@ def test_a_trigger_counts_the_records_that_it_leaves(shop, way):
     shop.jobctl("pause", "ship", code=0)
     shop.produce(2, 3)
     if way == "prune":
-        shop.write(name="send")
+        shop.write(name="send", start_from="latest")
         said = shop.apply("--prune", "--yes")
     elif way == "another group":
-        shop.write(group="send")
+        shop.write(group="send", start_from="latest")
         said = shop.apply()
     else:
         said = shop.jobctl(*way.split(), "ship", code=0).err
         shop.write(name="send")
-        renamed = shop.apply()
+        renamed = shop.jobctl("apply", "-f", "ship.json", code=78).err
         assert "the unused group ship has 2 records left" in renamed
         assert "`group: ship`" in renamed and not COMMANDS.search(
             renamed
@@ -514,21 +531,41 @@ def test_a_definition_of_another_kind_counts_the_records_of_the_trigger_it_repla
     assert shop.apply().count("leaves 2 waiting records") == 1
 
 
+def stdin_of(shop):
+    return shop.state.get(keys.template("ship")).record.stdin
+
+
 @pytest.mark.parametrize(
-    ("spec", "warns"),
+    ("spec", "stdin"),
     [
-        ({"type": "command", "shell": "jq -c .data >> audit.log"}, True),
-        ({"type": "command", "shell": "jq -c .data $JOBD_INPUT"}, False),
-        ({"type": "command", "shell": "jq -c .data", "stdin": "input"}, False),
-        ({"type": "command", "shell": "python main.py", "files": ["main.py"]}, True),
-        ({"type": "command", "shell": "python main.py"} | FOLDER, False),
-        ({"type": "container", "image": "alpine", "command": ["cat"]}, True),
-        ({"type": "container", "image": "alpine", "command": "cat $JOBD_INPUT"}, False),
-        ({"type": "container", "image": "my-consumer"}, False),
-        (JOBS["script"], False),
+        ({"shell": "cat >> billed"}, "input"),
+        ({"shell": "cat $JOBD_INPUT", "stdin": "null"}, "null"),
+        ({"type": "container", "image": "alpine", "command": ["cat"]}, "input"),
+        ({"type": "container", "image": "alpine", "placement": {"pool": "big"}}, "null"),
+        (FUNCTION, "null"),
     ],
 )
-def test_a_command_that_ignores_its_records_gets_a_warning(shop, spec, warns):
-    Path("records.py").write_text("open(os.environ['JOBD_INPUT'])")
+def test_a_job_gets_its_records_on_standard_input_if_it_can(shop, spec, stdin):
     shop.write(spec)
-    assert ("unread_batch" in codes_in(shop.apply())) == warns
+    assert "unread_batch" not in shop.apply() and stdin_of(shop) == stdin
+    Path("ship.json").write_text(shop.jobctl("get", "ship", "--spec", code=0).text)
+    shop.call("PUT", "/triggers/ship", yaml.safe_load(Path("ship.json").read_text()))
+    assert stdin_of(shop) == stdin
+
+
+@pytest.mark.parametrize("way", ["its own key", "new-defaults"])
+def test_a_job_from_before_the_upgrade_keeps_its_empty_standard_input(shop, way):
+    set_level(shop.served, FLOOR)
+    shop.write()
+    shop.apply()
+    set_level(shop.served, SCHEMA)
+    shop.write(COMMAND | {"timeout": "1h"})
+    shop.apply()
+    printed = yaml.safe_load(shop.jobctl("get", "ship", "--spec", code=0).text)
+    assert stdin_of(shop) == printed["stdin"] == "null"
+    if way == "new-defaults":
+        shop.jobctl("new-defaults", "trigger/ship", code=0)
+    else:
+        shop.write(COMMAND | {"stdin": "input"})
+        shop.apply()
+    assert stdin_of(shop) == "input"

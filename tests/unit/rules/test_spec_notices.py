@@ -42,7 +42,6 @@ from tests.unit.access import sign_ins
 from tests.unit.deploys.shop import PC, Shop
 from tests.unit.jobs.file_sets import A, B, store
 from tests.unit.jobs.home import CARD
-from tests.unit.memory.topics import topics_of
 from tests.unit.rules.specs import (
     FUNCTION,
     HOOK,
@@ -68,7 +67,6 @@ CONTAINER = {"name": "a", "type": "container", "image": "alpine"}
 POD = CONTAINER | {"placement": {"pool": "big"}, "cwd": "/app"}
 SCRIPT = {"name": "a", "type": "js"}
 WEBHOOK = {"name": "a", "webhook": {"url": "https://example.com"}, "on": "jobd:job:failed"}
-ORDERS = {"trigger": {"stream": {"topic": "orders"}}}
 REUSED_GPU = {"reuse": True, "resources": {"gpu": 1}}
 
 
@@ -241,13 +239,6 @@ def rejected_rule(clients, client, ignore):
     return clients.shown_of(listed_in(clients.api("GET /sso/providers")["items"][0]))
 
 
-def after_a_record(route, clients, client, ignore):
-    with topics_of(clients.served, Path("topics").absolute()):
-        clients.api("PUT /streams/orders", {})
-        clients.api("POST /streams/orders/records", {"records": [{"data": 1}]})
-        return clients.send(client, route, JOB | ORDERS | ignore)
-
-
 def in_jobctl(command, spec, before=()):
     """A row for a warning that jobctl finds by itself."""
     return document(Route("", command, None), spec, before, clients=("pipe", "terminal"))
@@ -356,7 +347,7 @@ ROWS = {
         *in_jobctl("apply", lambda ignore: pipeline(JOB | GPU | ignore)),
     ],
     "old_input": retry(
-        of_saved_job(MANUAL | {"input": {"a": 1}}, input={"a": 3}),
+        of_saved_job(MANUAL | {"input": {"a": 1}}, input={"a": 3}, merge_input=False),
         MANUAL | {"input": {"a": 2}},
         ["latest"],
     ),
@@ -379,9 +370,6 @@ ROWS = {
         *document(PIPELINE, RISKY, [("POST /tokens", {"name": "t", "only": ["pipeline/a"]})]),
         *grant("pipeline/a", [("PUT /pipelines/a", RISKY)], has_spec=True),
     ],
-    "skipped_records": [
-        Case(route.command, partial(after_a_record, route)) for route in (SAVE, SUBMIT, TRIGGER)
-    ],
     "syntax_error": in_jobctl("apply", FUNCTION | {"code": "def f(:", "trigger": "manual"}),
     "taken_name": in_jobctl("plan", pipeline(schedule="@daily"), [("POST /jobs", NIGHTLY)]),
     "uncollected_artifacts": job(POD | {"artifacts": ["out"]}, PLACED),
@@ -394,9 +382,6 @@ ROWS = {
     "unmanaged_container": job(JOB | {"cmd": "docker", "args": ["run", "alpine"]}),
     "unnamed_compose_project": job(JOB | {"cmd": "docker", "args": ["compose", "up"]}),
     "unnamed_results": job(JOB | {"checkpoint": {"folder": True, "copy_every": "10m"}}, ALONE),
-    "unread_batch": [
-        case for route in (SAVE, SUBMIT, TRIGGER) for case in document(route, JOB | ORDERS)
-    ],
     "unrequested_gpu": job(CONTAINER | {"environment": {"CUDA_VISIBLE_DEVICES": "0"}}),
     "unshared_limit": document(
         PIPELINE, pipeline(**LIMITED), [("PUT /pipelines/b", pipeline(name="b", **LIMITED))]

@@ -181,7 +181,7 @@ def desk(served, jobctl, tmp_path, monkeypatch):
 
 def warnings(ran):
     """The node in memory runs only commands, and checkpoints and batches are other matters."""
-    others = ("_fitting_node]", "unused_checkpoint]", "unread_batch]")
+    others = ("_fitting_node]", "unused_checkpoint]")
     lines = (line for line in ran.err.splitlines() if "warning" in line)
     return [line for line in lines if not line.endswith(others)]
 

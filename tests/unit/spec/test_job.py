@@ -8,7 +8,7 @@ import pytest
 
 from actors.core.job.waiting.retry import backoff_ms
 from actors.core.spec import job_from_mapping, job_schema, parse_job
-from actors.errors import InvalidSpec, Problem, TooLarge
+from actors.errors import InvalidSpec, TooLarge
 from actors.limits import ARGV_BYTES, ENV_BYTES, SPEC_BYTES, SPEC_PROBLEMS, TASKS
 from actors.model.gpu import GpuRequest
 from actors.model.spec import (
@@ -433,7 +433,7 @@ def test_an_event_has_its_filter_beside_it_as_in_a_hook(
     assert [each.path for each in caught.value.problems] == [f"$.trigger.{expected}"]
 
 
-def test_a_template_that_a_job_does_not_fill_in_is_a_warning() -> None:
+def test_a_template_that_a_job_does_not_fill_in_is_refused() -> None:
     text = b"""
 name: a
 type: command
@@ -443,8 +443,9 @@ environment: {A: "${steps.a.output}", B: "${event.data.x}"}
 input: {who: "${input.me}"}
 concurrency: [{key: "for ${input.who}", max: 1}]
 """
-    found: list[Problem] = []
-    parse_job(text, now_ms=0, warnings=found)
+    with pytest.raises(InvalidSpec) as refusal:
+        parse_job(text, now_ms=0, warnings=[])
+    found = refusal.value.problems
     assert [(each.path, each.line) for each in found] == [
         ("$.args[1]", 5),
         ("$.environment.A", 6),

@@ -24,8 +24,8 @@ def parsed(folder, **keys):
     "folder",
     ["{date}", "$DATE", "${DATE}", "$JOBD_DATE_x", "$(date +%F)", "%Y", "${run.date}", "{{ ds }}"],
 )
-def test_another_placeholder_gets_one_warning(folder):
-    _, [warning] = parsed(folder)
+def test_another_placeholder_gets_one_notice(folder):
+    _, [warning] = parsed(folder, ignore=["unfilled_template"])
     assert "use $JOBD_DATE or $JOBD_JOB_ID" in warning
 
 

@@ -57,7 +57,7 @@ PROCESS: Final[dict[str, Field]] = {
         "stdin",
         choice("null", "input"),
         "`input` passes the job's input as JSON on standard input",
-        "null",
+        "null; for a stream, input",
     ),
     "output_format": Field(
         "output_format",
