@@ -170,7 +170,8 @@ def python_spec(
     if not isinstance(spec.get("code"), str):  # `--set` has changed it
         return spec
     try:
-        return place_code(with_script_lock(spec, file), file)
+        with ignoring(spec):
+            return place_code(with_script_lock(spec, file), file)
     except InvalidInput as error:
         raise Failure(error.message, remedy=error.remedy, exit_code=INVALID_SPEC) from None
 

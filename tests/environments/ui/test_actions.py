@@ -123,9 +123,9 @@ def test_the_calendar_shows_a_clock_change(node: NodeProcess, new_tab: Callable[
     expect(days.nth(2)).to_contain_text(re.compile("Clocks go forward 1 h.*early03:"))
 
 
-def test_a_hook_that_can_never_fire_shows_a_warning(tab: Tab) -> None:
+def test_a_hook_that_may_never_fire_shows_a_warning(tab: Tab) -> None:
     tab.log_in("/hooks/new")
-    tab.write("name: typo\non: jobd:job:failure\njob: {name: a, type: command, cmd: id}")
+    tab.write("name: typo\non: job:failed\njob: {name: a, type: command, cmd: id}")
     tab.button("Create hook").click()
     expect(tab.main).to_contain_text("did you mean jobd:job:failed?")
     expect(tab.main.locator(".notice a[href*='reference']")).to_be_visible()

@@ -14,6 +14,7 @@ from actors.core.python.local_projects import LocalProject, projects_in
 from actors.core.spec.job import job_from_mapping
 from actors.errors import InvalidInput, InvalidSpec
 from actors.folders.uv_program import find_uv
+from jobd.cli.base.failure import Failure
 from jobd.cli.specs.module_files import with_module_files
 from jobd.files.projects import project
 from jobd.files.projects.declared_packages import listed_packages
@@ -95,15 +96,16 @@ def test_a_script_gets_the_pins_of_its_lock_file_while_that_matches(
     subprocess.run([find_uv(), "lock", "--script", "a.py"], cwd=tmp_path, check=True)
     job = {"type": "python", "module": "a.py"}
     assert with_module_files(job, tmp_path)["dependencies"] == ["one==1.0", "two==1.0"]
-    assert with_module_files(job | {"dependencies": ["two>1"]}, tmp_path)["dependencies"] == [
-        "two>1"
-    ]
-    assert "has other dependencies" in caplog.text
+    other = job | {"dependencies": ["two>1"]}
+    with pytest.raises(Failure, match="has other dependencies"):
+        with_module_files(other, tmp_path)
+    ignoring = other | {"ignore": ["lock_not_used"]}
+    assert with_module_files(ignoring, tmp_path)["dependencies"] == ["two>1"]
     with_module_files(job | {"cwd": "/srv"}, tmp_path)
     assert "[builds_not_locked]" in caplog.text
     write({"a.py": script.replace("one", "tool")})
-    assert "dependencies" not in with_module_files(job, tmp_path)
-    assert "doesn't match a.py" in caplog.text and "uv lock --script=a.py" in caplog.text
+    with pytest.raises(Failure, match=r"doesn't match a\.py.*uv lock --script=a\.py"):
+        with_module_files(job, tmp_path)
 
 
 @pytest.mark.slow
