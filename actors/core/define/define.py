@@ -15,6 +15,7 @@ from actors.core.attention.earlier_defaults import added_keys
 from actors.core.define.hooks import put_hook
 from actors.core.define.marks import record_owner
 from actors.core.define.pipelines import put_pipeline
+from actors.core.define.projects import check_same_work, foreign_project, record_project
 from actors.core.define.removal import remove_definition
 from actors.core.define.request import DefineRequest, Files
 from actors.core.define.rivals import check_name, replaced_by
@@ -63,11 +64,16 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     put = _dated(replace(put, checks=tuple(checks)), request.key, view.revision)
 
     txn = merged(now_ms, seen, removal, put)
-    after = ViewAfter(view, txn)
+    after, namesakes = ViewAfter(view, txn), _namesakes(request, replaced)
+    if refusal := foreign_project(view, request, namesakes):
+        if txn.ops:
+            raise refusal
+        return Defined(txn, ())  # an equal spec changes nothing, not even the owner
+    check_same_work(view, after, request)
     mark = record_owner(view, after, request, replaced)
-    namesakes = _namesakes(request, replaced)
+    project = record_project(view, after, request, namesakes)
     place = record_saved(view, after, request.key, namesakes, request.saver) if txn.ops else None
-    return Defined(merged(now_ms, txn, mark, place), replaced, edit_warnings(view, txn))
+    return Defined(merged(now_ms, txn, mark, project, place), replaced, edit_warnings(view, txn))
 
 
 def _put(writing: Writing) -> Txn:

@@ -19,7 +19,7 @@ def mark_of(view: View, key: str) -> Mark | None:
     """Return the mark of a definition. The mark of an earlier namesake doesn't count."""
     if not is_defined(view, key):
         return None
-    made = _creation_time(view, key)
+    made = creation_time(view, key)
     return next((mark for mark in _stored(view, key).values() if mark.made == made), None)
 
 
@@ -33,7 +33,7 @@ def record_owner(before: View, after: View, request: DefineRequest, replaced: Se
     mark = next(filter(None, (mark_of(before, old) for old in namesakes)), Mark())
     if isinstance(owner, Files) and (mark.set or owner.adopts or not is_defined(before, key)):
         mark = mark.taken_by(owner.set, owner.file, adopts=owner.adopts)
-    mark = mark._replace(made=_creation_time(after, key))
+    mark = mark._replace(made=creation_time(after, key))
 
     stored = {
         place: old for gone in (key, *replaced) for place, old in _stored(before, gone).items()
@@ -57,7 +57,7 @@ def _stored(view: View, key: str) -> dict[str, Mark]:
     }
 
 
-def _creation_time(view: View, key: str) -> str:
+def creation_time(view: View, key: str) -> str:
     """Return a definition's `created_at` as the API shows it, because clients compare the two."""
     entry = view.get(key)
     created_ms = getattr(entry.record, "created_ms", 0) if entry else 0

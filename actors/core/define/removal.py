@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from actors.core.define.pipelines import remove_pipeline
+from actors.core.define.projects import forget_project
 from actors.core.job.files.file_sets import remove_template
 from actors.core.schedule import delete_schedule
 from actors.core.store.txn import Txn, merged
@@ -13,6 +14,10 @@ from actors.model import keys
 
 def remove_definition(view: View, key: str, now_ms: int) -> Txn:
     """Return the transaction that deletes a definition, but no registration. Raises NotFound."""
+    return merged(now_ms, _remove_records(view, key, now_ms), forget_project(view, key))
+
+
+def _remove_records(view: View, key: str, now_ms: int) -> Txn:
     kind, name = keys.kind(key), keys.last(key)
     if kind == "schedule":
         template = Txn((), remove_template(view, name))

@@ -12,6 +12,7 @@ from actors.core.spec.hook import HookSpec
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.model import keys
 from actors.model.origin import Origin
+from actors.model.project import Claim
 from actors.model.saved_place import NO_SAVER, Saver
 from actors.model.spec import JobSpec
 
@@ -52,6 +53,8 @@ class DefineRequest(NamedTuple):
     # A job has these two in its spec, so only a pipeline needs them.
     text: bytes = b""
     origin: Origin | None = None
+    claim: Claim | None = None  # only jobctl has a project
+    is_submitted: bool = False  # as a new job, so its sender may not know that the name is taken
 
     @classmethod
     def of_job(cls, spec: JobSpec, principal: str, owner: Owner = None) -> DefineRequest:
@@ -70,6 +73,12 @@ class DefineRequest(NamedTuple):
         if isinstance(self.spec, ReadPipeline):
             return keys.pipeline(self.name)
         return keys.hook(self.name)
+
+    @property
+    def adopts(self) -> bool:
+        """Whether the request takes the name over from any other project."""
+        is_by_files = isinstance(self.owner, Files) and self.owner.adopts
+        return is_by_files or (self.claim is not None and self.claim.adopts)
 
     @property
     def job(self) -> JobSpec | None:

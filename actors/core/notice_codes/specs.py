@@ -44,10 +44,6 @@ CODES: Final[dict[str, str]] = {
     ),
     "past_time": "A pipeline's `trigger.at` is in the past, so it starts no run.",
     "relative_volume": "A step's volume has a relative path, which no node can resolve.",
-    "replaced_work": (
-        "A submitted spec has replaced a schedule or a trigger that had the same name, but another "
-        "command or input."
-    ),
     "retroactive_filter": (
         "A [changed filter](hook-spec.md#event-triggers) also applies to some events from before "
         "you saved it."
@@ -110,6 +106,10 @@ REFUSALS: Final[dict[str, str]] = {
         "no default."
     ),
     "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
+    "replaced_work": (
+        "A submitted spec would replace a definition with another command or input. In jobctl, "
+        "`--adopt` allows that once."
+    ),
     "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
     "skipped_records": "A new group has no `start_from`, although its topic has records.",
     "stored_copy_differs": (

@@ -39,7 +39,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import saver_of, with_origin
+from jobd.api.routing.submitter import claim_in, saver_of, with_origin
 from jobd.api.schedules.schedules import EXAMPLE
 from jobd.api.triggers.hooks import check_may_put_hook, read_hook, warnings_of_hook
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
@@ -189,7 +189,9 @@ async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[SpecWarning
     """Return the request that a call makes, and the warnings about its spec."""
     owner = _owner_in(call.query)
     request, warnings = await _read_spec(call, name_of(call.path("name")))
-    request = request._replace(owner=owner, may_replace=call.query.replace, saver=saver_of(call))
+    request = request._replace(
+        owner=owner, may_replace=call.query.replace, saver=saver_of(call), claim=claim_in(call)
+    )
     if _changes_trigger(call.gateway.view, request):
         source = request.spec.stream if isinstance(request.spec, TriggerSpec) else None
         warnings += await consumer_warnings(call.gateway, request.name, source)

@@ -2,8 +2,8 @@
 
 A process inside a job names that job in the `JobD-Job` header, which `jobctl` and the client
 library set automatically. Like `traceparent`, the header is taken on trust and grants no access.
-The same holds for `JobD-Origin`, `JobD-Machine` and `JobD-Node`, and for `JobD-Attempt`, with which
-a job claims a call as its own.
+The same holds for `JobD-Origin`, `JobD-Project`, `JobD-Machine` and `JobD-Node`, and for
+`JobD-Attempt`, with which a job claims a call as its own.
 """
 
 from __future__ import annotations
@@ -23,11 +23,13 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
 from actors.model.origin import Origin
+from actors.model.project import Claim
 from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
+from jobd.api.base.project_header import PROJECT_HEADER, read_claim
 from jobd.api.routing.call import Call
 from jobd.system.machine import MACHINE_HEADER, NODE_HEADER
 
@@ -61,6 +63,11 @@ def origin_in(call: Call[Any, Any]) -> Origin | None:
     """Return a request's origin. Raises InvalidInput."""
     text = call.headers.get(ORIGIN_HEADER)
     return read_origin(text) if text else None
+
+
+def claim_in(call: Call[Any, Any]) -> Claim | None:
+    """Return the project from which a request saves a definition."""
+    return read_claim(call.headers.get(PROJECT_HEADER, ""))
 
 
 def saver_of(call: Call[Any, Any]) -> Saver:

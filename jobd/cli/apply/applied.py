@@ -22,6 +22,7 @@ from typing import Any, Final
 
 from actors.errors import Forbidden, NotFound
 from actors.model.mark import FOLDER_SET, MARKS, Mark, is_named
+from actors.model.project import PROJECTS, Claim, Project
 from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, files_of, id_of, values_of
@@ -29,6 +30,7 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items
 from jobd.client.left_records import deleting
 from jobd.client.operation import Operation, body_of
+from jobd.files.project_identity import project_of
 
 _PAGE: Final = 500
 _OF_JOBS: Final = ("schedule/", "trigger/")
@@ -69,6 +71,7 @@ class Applied:
         self._other_files = tree.other_files
         self._recursed = {Path(folder).resolve() for folder in folders if tree.is_recursive}
         self._whole_sets = {set_of(tree.given), *(set_of([folder]) for folder in folders)}
+        self._projects: dict[Path, Project] = {}
         self._left_out = {id_of(document) for document in tree.left_out}
         documents = (*tree.documents, *tree.left_out)
         self._unreadable = {document.file for document in documents if not id_of(document)}
@@ -97,6 +100,25 @@ class Applied:
         file = absolute_path(document.file).encode(errors="replace").decode()
         return {"set": self.set_for(document) or None, "file": file or "-", "adopt": self.adopts}
 
+    def claim_for(self, document: Document) -> Claim:
+        """Return a document's project. That of stdin is the current folder's."""
+        folder = Path(document.file).parent.resolve()
+        tree = next(filter(folder.is_relative_to, sorted(self._recursed)), None)
+        return Claim(self._project_of(folder), tree and self._project_of(tree))
+
+    def is_of_project(self, id_: str, document: Document) -> bool | None:
+        """Return whether a marked definition is of a document's project, or None if it has none."""
+        with suppress(NotFound, Forbidden):
+            value = self._session.client.call(Ops.get_value(PROJECTS, id_).reading(body_of))
+            if project := Project.read(value, self.mark(id_).made):
+                return self.claim_for(document).covers(project)
+        return None
+
+    def _project_of(self, folder: Path) -> Project:
+        if folder not in self._projects:
+            self._projects[folder] = project_of(folder)
+        return self._projects[folder]
+
     def mark(self, id_: str) -> Mark:
         """Return the mark of an object, which is empty if there is none."""
         if id_ not in self._marks and id_ in self.owners:
@@ -105,7 +127,11 @@ class Applied:
                 self._marks[id_] = Mark.read(self.owners[id_], self._session.client.call(read))
         return self._marks.get(id_, Mark())
 
-    def is_from(self, document: Document, mark: Mark) -> bool:
+    def is_from_same_file(self, document: Document, mark: Mark) -> bool:
+        """Return whether a mark of a document's name may be from its file, or that has moved."""
+        return _may_be_same(mark.file, document.file) or self._covers(mark)
+
+    def _is_from(self, document: Document, mark: Mark) -> bool:
         """Return whether a mark of a document's name is from these files, or from their clone."""
         if not mark.set or document.file == "-":
             return self._covers(mark)
@@ -126,8 +152,17 @@ class Applied:
         elif own_id.startswith((*_OF_JOBS, "job/")):
             # A job has a schedule or a trigger, so even a clone knows that the other is gone.
             namesakes = [noun + name for noun in _OF_JOBS if noun + name not in others]
-            given_up += [id_ for id_ in namesakes if self.is_from(document, self.mark(id_))]
+            given_up += [id_ for id_ in namesakes if self._was_defined_by(id_, document)]
         return list(dict.fromkeys(given_up))
+
+    def _was_defined_by(self, id_: str, document: Document) -> bool:
+        """Return whether a definition comes from a document's file, in any clone."""
+        if not (mark := self.mark(id_)).set:
+            return False
+        are_named = bool(self._name) and is_named(mark.set)
+        if are_named or (is_own := self.is_of_project(id_, document)) is None:
+            return self._is_from(document, mark)
+        return is_own and self.is_from_same_file(document, mark)
 
     def put(self, id_: str, made: str, document: Document) -> None:
         """Store a mark, unless the document has no set."""

@@ -106,8 +106,8 @@ _set_option: Final = click.option(
     "--adopt",
     "adopts",
     is_flag=True,
-    help="Take over the definitions of these names that were created by hand or by other files, "
-    "and replace those of another kind.",
+    help="Take over the definitions of these names that were created by hand or by another "
+    "project, and replace those of another kind.",
 )
 @click.option("--yes", is_flag=True, help="Prune without asking for confirmation.")
 @output_option
@@ -128,6 +128,9 @@ def apply(
     its time. A job without a trigger runs after each edit, and again if you apply it after a day
     or with another token. To save a job without running it, give it `trigger: manual`.
 
+    A definition belongs to the project that saved it, and other projects need --adopt to change it.
+    A project is its named set, or else its Git remote and its path there, or else its folder.
+
     If a spec is invalid or rejected, the error is reported with its location and the other specs
     are still applied.
 
@@ -144,9 +147,8 @@ def apply(
     unless somebody has also paused it by hand. Other pauses stay, and are listed. Only a schedule
     that becomes a saved job loses its pause, so that you can start the job.
     """
-    if (prunes or adopts) and not (set_name or set_of(files)):
-        flag = "--prune" if prunes else "--adopt"
-        raise Failure(f"{flag} needs --set NAME when the specs come from stdin", exit_code=USAGE)
+    if prunes and not (set_name or set_of(files)):
+        raise Failure("--prune needs --set NAME when the specs come from stdin", exit_code=USAGE)
     tree = read_tree(files, recursive=recursive)
     documents = in_order(tree.documents)
     marks = Applied(session, tree, set_name, adopts=adopts)

@@ -13,6 +13,7 @@ from typing import Any, Final
 from actors.errors import Conflict
 from actors.model.mark import Mark, is_named
 from actors.model.notice import Notice
+from jobd.api.base.project_header import project_headers
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.apply.leftovers import deleted_row
 from jobd.cli.base.client import Client
@@ -32,7 +33,7 @@ from jobd.client.endpoints import Endpoint, Ops
 
 Effect = dict[str, Any]  # a `DefinitionPut`
 # `apply` is meant to replace the work of a name, and has its own warnings about placement.
-_UNWANTED: Final = ("replaced_work", "dropped_settings", "no_fitting_node")
+_UNWANTED: Final = ("dropped_settings", "no_fitting_node")
 _OFFERED: Final = 64  # the ids that fit into the URL of a request
 
 
@@ -136,7 +137,8 @@ def _send(
     client: Client, endpoint: Endpoint, marks: Applied, document: Document, replace: list[str]
 ) -> Effect:
     name, owner = values_of(document)["name"], marks.owner_query(document)
-    effect: Effect = client.call(endpoint(name, body=document.text, replace=replace, **owner))
+    asked = endpoint(name, body=document.text, replace=replace, **owner)
+    effect: Effect = client.call(asked.with_headers(project_headers(marks.claim_for(document))))
     return effect
 
 
@@ -159,10 +161,16 @@ def _note_owner(marks: Applied, document: Document, effect: Effect) -> None:
             f"{subject} wasn't created by `apply`, so these files only update it",
             "  To let them also replace and prune it, apply them once with --adopt.",
         )
-    elif is_updated and not marks.is_from(document, mark):
+    elif is_updated and not marks.is_from_same_file(document, mark):
         note(f"{subject} was defined by another file and has been replaced")
-        if is_named(mark.set) and not is_named(own_set):
-            note(f"  It stays in the set {mark.set}. To move it to these files, add --adopt.")
+    elif mark.set != own_set and not is_updated and _is_foreign(marks, document, mark):
+        note(f"{subject} belongs to another project; to take it over, add --adopt")
+
+
+def _is_foreign(marks: Applied, document: Document, mark: Mark) -> bool:
+    if is_named(mark.set) and is_named(marks.set_for(document)):
+        return True
+    return marks.is_of_project(id_of(document), document) is False
 
 
 def _note_pause(document: Document, effect: Effect) -> None:

@@ -56,6 +56,8 @@ def _clones(tree: SpecTree, marks: Applied) -> _Tops:
     for document in tree.documents:
         if document.file == "-" or not marks.is_of_another_folder(document):
             continue
+        if marks.is_of_project(id_of(document), document) is False:
+            continue
         file, mark = Path(absolute_path(document.file)), marks.mark(id_of(document))
         top, theirs = _top_of(file, tree), _portable(mark.file)
         inner = file.relative_to(top).parts

@@ -193,7 +193,7 @@ def _start(
             spec = settle(session, spec, Path.cwd())
         if (noun := created_noun(spec)) != "job":
             _check_definition(noun, request, is_run=is_run)
-        made = _submit(session, request, spec)
+        made = _submit(session, request, spec, _project(request) if noun != "job" else {})
         note_warnings(None, _warnings_of(made, request, typed))
         say_place(made, with_flags=request.file is None)
         if made.get("defined") or not request.stays:
@@ -214,11 +214,23 @@ def _start(
     raise SystemExit(_finish(client, request, ended, stay, is_run=is_run))
 
 
-def _submit(session: Session, request: Request, spec: Any) -> dict[str, Any]:
+def _project(request: Request) -> dict[str, str]:
+    """Return the headers that name a definition's project."""
+    from actors.model.project import Claim  # a job that runs once needs none of these
+    from jobd.api.base.project_header import project_headers
+    from jobd.files.project_identity import project_of
+
+    folder = Path(request.file or "").parent
+    return project_headers(Claim(project_of(folder), adopts=request.adopts))
+
+
+def _submit(
+    session: Session, request: Request, spec: Any, headers: dict[str, str]
+) -> dict[str, Any]:
     """Without a spec file, the answers to the node's question are flags."""
     spec = refreshing(spec) if request.no_cache else spec
     try:
-        return submit_spec(session, spec, request.idempotency_key, request.resume)
+        return submit_spec(session, spec, request.idempotency_key, request.resume, headers=headers)
     except NodeNeeded as question:
         if request.file is None:
             question.remedy = node_choices(question.nodes, "job", "flags")

@@ -43,7 +43,7 @@ SECTIONS: Final = {
         "--cpu --memory --gpu --gpu-memory --node --pool --priority --preempt --concurrency"
     ),
     "Failures and interruptions": "--retry --timeout --resumable --checkpoint --resume",
-    "When to run": "--at --delay --cron --every --timezone --on-event",
+    "When to run": "--at --delay --cron --every --timezone --on-event --adopt",
     "Many runs and cached results": (
         "--sweep --tasks --parallelism --cache --cache-version --no-cache"
     ),
@@ -85,6 +85,13 @@ _OPTIONS: Final = (
         help="Submit a job for each value, which replaces {NAME} in the command, environment and "
         "input. Repeat it to try all combinations. Implies --detach.",
     ),
+    click.option(
+        "--adopt",
+        "adopts",
+        is_flag=True,
+        help="Replace the definition of this name even if it has another command, or belongs to "
+        "another project.",
+    ),
     use_option,
     spec_options,
     output_option,
@@ -105,6 +112,7 @@ class Request(NamedTuple):
     interactive: bool
     forwards: tuple[Forward, ...]
     form: str
+    adopts: bool
 
     @property
     def stays(self) -> bool:

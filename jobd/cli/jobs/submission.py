@@ -30,7 +30,13 @@ def as_document(spec: Spec) -> Document:
 
 
 def submit_spec(
-    session: Session, spec: Spec, key: str | None, resumes: str | None, retry_of: str | None = None
+    session: Session,
+    spec: Spec,
+    key: str | None,
+    resumes: str | None,
+    retry_of: str | None = None,
+    *,
+    headers: dict[str, str] | None = None,
 ) -> dict[str, Any]:
     """Submit a spec whose files have been sent, and return the response. Raises Failure."""
     body, key = spec.text if isinstance(spec, Document) else spec, mint_key(key)
@@ -42,7 +48,7 @@ def submit_spec(
     try:
         with advising_on_signal(advice):
             request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
-            return dict(session.client.call(request.with_key(key)))
+            return dict(session.client.call(request.with_key(key).with_headers(headers or {})))
     except InvalidSpec as error:
         if isinstance(spec, dict) and findings(as_document(spec))[0]:
             error.remedy = ""  # you have typed a wrong flag, and `--set` has had its own check

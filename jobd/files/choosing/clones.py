@@ -13,7 +13,7 @@ from actors.errors import InvalidInput
 from jobd.files.choosing.repository import is_repository, read_repository, remotes_of
 
 _HOST_AND_PATH: Final = re.compile(
-    r"(?:\w+://)?(?:[^/@]*@)?([^/:]*)(?::\d+)?[:/]+(.*?)(?:\.git)?/*"
+    r"(?:[\w+]+://)?(?:.*@)?([^/:?#]*)(?::\d+(?=/))?[:/]*(.*?)(?:\.git)?/*(?:[?#].*)?", re.DOTALL
 )
 
 
@@ -30,14 +30,15 @@ def place_in_commit(file: Path, entries: Iterable[Mapping[str, Any]]) -> str:
         return ""
     path = file.relative_to(top).as_posix()
     with suppress(OSError, ValueError, InvalidInput):
-        remotes = set(map(_identity, remotes_of(top)))
-        found = [each for each in entries if _identity(each["git"]) in remotes]
+        remotes = set(map(identity_of, remotes_of(top)))
+        found = [each for each in entries if identity_of(each["git"]) in remotes]
         if found and read_repository(top, path).tracks(path):
             return posixpath.normpath(f"{found[-1].get('target') or '.'}/{path}")
     return ""
 
 
-def _identity(url: str) -> tuple[str, ...]:
-    """Return a value that is the same for a repository's HTTPS and SSH URLs."""
+def identity_of(url: str) -> tuple[str, ...]:
+    """Return the host and the path that a repository's URLs share, without any credentials."""
     found = _HOST_AND_PATH.fullmatch(url.lower())
-    return found.groups() if found else (url,)
+    assert found is not None, "every part of the pattern is optional"
+    return found.groups()

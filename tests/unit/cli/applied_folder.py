@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 
 from actors.core.store.txn import Txn
 from actors.model import keys
@@ -28,6 +29,12 @@ def job(name, trigger=None):
 def pipeline(name, trigger=None):
     spec = {"name": name, "jobs": {"step": {"type": "command", "cmd": "echo"}}}
     return spec | ({"trigger": trigger} if trigger else {})
+
+
+def make_clone(top, remote):
+    """Make a folder a repository with a remote, which is never contacted."""
+    subprocess.run(["git", "init", "-q", top], check=True)
+    subprocess.run(["git", "-C", top, "config", "remote.origin.url", remote], check=True)
 
 
 class Folder:

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from tests.unit.cli.applied_folder import CRON, EVENT, Folder, job, pipeline
+from tests.unit.cli.applied_folder import CRON, EVENT, Folder, job, make_clone, pipeline
 
 pytestmark = pytest.mark.slow
 PRUNE = ("-R", "--prune", "--yes")
@@ -18,6 +18,7 @@ HOOK = {"name": "tell", "on": "x", "webhook": {"url": "https://example.com"}}
 
 @pytest.fixture
 def laptop(served, jobctl, tmp_path):
+    make_clone(tmp_path / "laptop", "git@git.invalid:ann/blog.git")
     folder = Folder(served, jobctl, tmp_path / "laptop/jobs")
     folder.apply("-R", a=job("a", CRON), b=job("b", CRON), **{"etl/c": pipeline("c", CRON)})
     return folder
@@ -65,7 +66,8 @@ def test_a_clone_may_have_the_same_path_on_another_machine(laptop, monkeypatch):
 
 
 def test_specs_may_be_at_the_top_of_a_repository(laptop):
-    (laptop.path / ".git").write_text("")
+    make_clone(laptop.path, "git@git.invalid:ann/jobs.git")
+    laptop.apply("--adopt")
     copy = shutil.copytree(laptop.path, laptop.path.with_name("checkout"))
     assert CODE in Folder(laptop.served, laptop.jobctl, copy).apply(b=None).err
 
@@ -82,6 +84,12 @@ def test_definitions_that_the_command_does_not_cover_are_not_named(laptop):
     assert CODE not in server.apply().err  # without its subfolder
     (laptop.path / "b.json").write_text('{"name": "b", "type":')
     assert CODE not in laptop.apply("-R", code=78).err
+
+
+def test_another_project_with_an_equal_spec_is_no_clone(laptop):
+    other = Folder(laptop.served, laptop.jobctl, laptop.path.parents[1] / "shop/jobs")
+    err = other.apply(*PRUNE, a=job("a", CRON)).err
+    assert CODE not in err and "belongs to another project" in err
 
 
 def test_a_folder_from_which_a_spec_has_moved_is_no_clone(laptop):

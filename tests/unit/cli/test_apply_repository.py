@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from tests.unit.cli.applied_folder import CRON, EVENT, PAUSED, Folder, job, pipeline
+from tests.unit.cli.applied_folder import CRON, EVENT, PAUSED, Folder, job, make_clone, pipeline
 
 pytestmark = pytest.mark.slow
 PRUNE = ("--prune", "--yes")
@@ -73,6 +73,7 @@ def test_a_pause_ends_with_its_line_unless_it_was_also_set_by_hand(folder, make)
 
 
 def test_a_named_set_keeps_its_members_when_a_clone_is_applied(folder, tmp_path):
+    make_clone(folder.path, "git@git.invalid:ann/web.git")
     folder.apply(*WEB, a=job("a", CRON), b=job("b", CRON), c=job("c", CRON))
     clone = Folder(folder.served, folder.jobctl, shutil.copytree(folder.path, tmp_path / "clone"))
     assert clone.apply().err == ""

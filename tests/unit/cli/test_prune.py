@@ -65,7 +65,7 @@ def test_what_others_have_made_stays(served: Facade, jobctl: InProcess, files: P
     jobctl("trigger", "delete", "ship", code=0)
     served.node.clock.time_ms += 1
     jobctl("job", "create", "-f", str(files / "ship.yaml"), code=0)
-    jobctl("apply", "-f", str(files / "flow.yaml"), "--set", "flows", code=0)
+    jobctl("apply", "-f", str(files / "flow.yaml"), "--set", "flows", "--adopt", code=0)
     for name in ("tick.yaml", "ship.yaml", "flow.yaml", "tell.yaml"):
         (files / name).unlink()
     assert results(jobctl(*apply, "--prune", "--yes")) == {"hook/tell": "deleted"}

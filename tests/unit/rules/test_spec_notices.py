@@ -357,7 +357,6 @@ ROWS = {
     "relative_volume": document(
         PIPELINE, pipeline(CONTAINER | {"volumes": ["./data:/data"]}), clients=("http", "python")
     ),
-    "replaced_work": document(SUBMIT, NIGHTLY, [("POST /jobs", NIGHTLY | {"cmd": "false"})]),
     "retroactive_filter": [
         *third_edit(HOOK, lambda event: WEBHOOK | {"on": event}),
         *third_edit(TRIGGER, lambda event: {"pipeline": "b", "event": event}),

@@ -36,7 +36,7 @@ const RARELY_NEEDED = ["/sql", "/actors", "/audit"];
 const ONE = { limit: 1 };
 
 /** `jobctl apply` keeps its own records in these namespaces. */
-const OF_APPLY = ["applied", "applied-missing"];
+const OF_APPLY = ["applied", "applied-jobs", "applied-missing", "applied-projects"];
 
 async function readUsersNamespaces() {
   const { items } = await get("/kv", { limit: OF_APPLY.length + 1 });

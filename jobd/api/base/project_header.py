@@ -1,0 +1,30 @@
+"""The header with which jobctl names the project of a definition. Older nodes ignore it."""
+
+from __future__ import annotations
+
+from typing import Final
+from urllib.parse import parse_qsl, urlencode
+
+from actors import limits
+from actors.model.project import Claim, Project
+
+PROJECT_HEADER: Final = "JobD-Project"
+
+
+def project_headers(claim: Claim) -> dict[str, str]:
+    """Return the headers that state a claim, unless its paths are too long."""
+    values = claim.project._asdict() | {"adopt": "true" if claim.adopts else ""}
+    if claim.tree:
+        values |= {"tree": claim.tree.folder, "tree_repository": claim.tree.repository}
+    text = urlencode(values, safe="/:")
+    return {PROJECT_HEADER: text} if len(text) <= limits.ORIGIN_BYTES else {}
+
+
+def read_claim(text: str) -> Claim | None:
+    """Return the claim in the header's value, or None if that names no project."""
+    values = dict(parse_qsl(text[: limits.ORIGIN_BYTES]))
+    if "folder" not in values or not all(value.isprintable() for value in values.values()):
+        return None
+    project = Project(values["folder"], values.get("repository", ""))
+    tree = Project(values["tree"], values.get("tree_repository", "")) if "tree" in values else None
+    return Claim(project, tree, adopts=values.get("adopt") == "true")
