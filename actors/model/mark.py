@@ -9,6 +9,8 @@ from typing import Final, NamedTuple
 
 MARKS: Final = "applied"
 FOLDER_SET: Final = "files-"  # followed by a digest of the machine's name and the folder's path
+APPLIED_HEADER: Final = "JobD-Applied"  # the source of a job's spec; see `core/job/applied.py`
+WITHDRAWN: Final = "its spec is no longer in the applied files"  # why `apply` cancels a job
 
 
 class Mark(NamedTuple):

@@ -25,7 +25,9 @@ from actors.model.spec import JobSpec
 _CHOICES: Final = "To keep both, choose another name.\nTo replace it, add --adopt."
 
 
-def foreign_project(view: View, request: DefineRequest, namesakes: Sequence[str]) -> Conflict | None:
+def foreign_project(
+    view: View, request: DefineRequest, namesakes: Sequence[str]
+) -> Conflict | None:
     """Return the error for a change of these definitions, if another project has one of them."""
     if request.adopts:
         return None
@@ -64,7 +66,9 @@ def check_same_work(before: View, after: View, request: DefineRequest) -> None:
         raise Conflict(refusal_text("replaced_work", cause, "to keep both, choose another name"))
 
 
-def record_project(before: View, after: View, request: DefineRequest, old_keys: Sequence[str]) -> Txn:
+def record_project(
+    before: View, after: View, request: DefineRequest, old_keys: Sequence[str]
+) -> Txn:
     """Return the change that stores a definition's project. Raises Busy at the limit of keys."""
     earlier = next(filter(None, (_project_of(before, key) for key in old_keys)), None)
     project = request.claim.project if request.claim else earlier

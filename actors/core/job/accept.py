@@ -22,6 +22,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from actors.core.job.applied import record_retry
 from actors.core.job.apps.deployed import as_deployed
 from actors.core.job.apps.parents import Claim, tied
 from actors.core.job.caching import cache
@@ -42,7 +43,7 @@ from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
 from actors.core.store.level import as_storable
-from actors.core.store.txn import Check, Op, Txn, absent, at
+from actors.core.store.txn import Check, Op, Txn, absent, at, merged
 from actors.core.store.view import View
 from actors.errors import Conflict, JobdError
 from actors.model import keys
@@ -124,7 +125,10 @@ def accept(
         resumes=directory,
         date=date,
     )
-    return _stored(view, job_id, spec, _related(view, record, spec, claim), held, idempotency, code)
+    txn = _stored(view, job_id, spec, _related(view, record, spec, claim), held, idempotency, code)
+    if retry_of and (listings := record_retry(view, spec.name, retry_of, job_id, now_ms)):
+        return merged(now_ms, txn, *listings)
+    return txn
 
 
 def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:

@@ -5,6 +5,7 @@ Rules:
   (see `records/buckets.py`).
 - An eviction checks `at(job)` for every job that loses a record. A fan-out too large for one
   transaction loses its tasks first and its job last, so the remainder can always be found.
+- The outcome of a job that `apply` has run is recorded first (`applied.py`).
 - An input or output blob is deleted with the record that refers to it, unless others refer to it.
 """
 
@@ -15,6 +16,7 @@ from collections.abc import Container, Iterable, Iterator
 from sortedcontainers import SortedList
 
 from actors import limits
+from actors.core.job.applied import record_outcomes
 from actors.core.job.children.calls import is_needed
 from actors.core.job.files.checkpoint import release_custody
 from actors.core.job.files.file_sets import drop_files
@@ -36,7 +38,7 @@ def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
 
     Jobs that are unfinished, missing, held by another record, or in a current bucket are skipped.
     """
-    going = []
+    going, names = [], set()
     for job_id in job_ids:
         entry = view.get(keys.job(job_id))
         if entry is None or entry.record.state not in TERMINAL:
@@ -46,7 +48,8 @@ def evict(view: View, job_ids: Iterable[str], *, now_ms: int) -> Txn | None:
         if not buckets.is_over(job_id, now_ms):  # a repeated submission could create the job again
             continue
         going.append((keys.job(job_id), entry.revision))
-    return delete(view, going, _parts_of, now_ms)
+        names.add(entry.record.name)
+    return record_outcomes(view, sorted(names), now_ms) or delete(view, going, _parts_of, now_ms)
 
 
 def is_partly_evicted(view: View, job_id: str, job: Job) -> bool:

@@ -11,6 +11,15 @@ import msgspec
 from actors.core.attention.seen import mark_seen
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
 from actors.core.job.accept import with_current_version
+from actors.core.job.applied import (
+    AppliedJob,
+    Applying,
+    already_applied,
+    check_outcome,
+    dismiss_failure,
+    record_applied,
+    record_retained,
+)
 from actors.core.job.apps.deployed import as_deployed
 from actors.core.job.apps.parents import Claim
 from actors.core.job.caching.cache import forget
@@ -25,7 +34,7 @@ from actors.core.job.work import Work, load_job
 from actors.core.records import buckets
 from actors.core.security.succession import key_owner
 from actors.core.store.state import State
-from actors.core.store.txn import Txn, with_checks
+from actors.core.store.txn import Txn, merged, with_checks
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound
 from actors.model import keys
@@ -57,6 +66,13 @@ class _Identity(msgspec.Struct, frozen=True):
     job_id: str
     key: str
     uses: list[KeyUse]
+
+
+def _uses_of(spec: JobSpec) -> list[KeyUse]:
+    """Return a spec's own idempotency key, if it has one."""
+    if spec.idempotency_key is None:
+        return []
+    return [KeyUse("spec", hash_key(spec.idempotency_key), spec.idempotency_ttl_ms)]
 
 
 class Jobs:
@@ -103,9 +119,8 @@ class Jobs:
         now_ms = self._clock.now_ms()
         known_as = await self._identify(idempotency_key, principal, now_ms, new_id)
         spec = as_deployed(self._state, spec)
-        if spec.idempotency_key is not None and not resumes:  # the key would return the old job
-            own = KeyUse("spec", hash_key(spec.idempotency_key), spec.idempotency_ttl_ms)
-            known_as.uses.append(own)
+        if not resumes:  # the key would return the old job
+            known_as.uses.extend(_uses_of(spec))
 
         def make() -> tuple[JobSpec, Txn]:
             if admit is not None:
@@ -126,6 +141,49 @@ class Jobs:
             )
 
         return await self._once(make, known_as, principal, body_hash, now_ms, may_start=may_start)
+
+    async def apply(
+        self, spec: JobSpec, applying: Applying, *, principal: str, cause: Cause | None
+    ) -> Submitted:
+        """Accept a job unless its spec is unchanged. Raises Conflict if that spec's job failed."""
+        state, now_ms, job_id = self._state, self._clock.now_ms(), self._new_id()
+        if applying.retained:
+            await self._writer.write(lambda: record_retained(state, applying, now_ms))
+        spec, body_hash = as_deployed(state, spec), applying.digests[0]
+        known_as = _Identity(job_id, job_id, _uses_of(spec))
+
+        def decide() -> Txn | Submitted:
+            if (entry := already_applied(state, applying)) and entry.job != job_id:
+                check_outcome(state, spec.name, entry)
+                return Submitted(entry.job, True, entry.job, state.revision)
+            accepted = self._decide(make, known_as, body_hash, now_ms)
+            if isinstance(accepted, Submitted):
+                return accepted
+            record = record_applied(state, applying, AppliedJob(applying.digests, job_id), now_ms)
+            return merged(now_ms, accepted, record)
+
+        def make() -> tuple[JobSpec, Txn]:
+            return spec, accept(
+                state,
+                spec,
+                job_id,
+                now_ms=now_ms,
+                principal=principal,
+                body_hash=body_hash,
+                idempotency=known_as.uses,
+                trace=CURRENT.get() or "",
+                cause=cause,
+            )
+
+        return await self._write(decide, known_as, principal)
+
+    async def dismiss_failure(self, name: str, job_id: str) -> bool:
+        """Keep a deleted job from failing `apply`, and return whether it did fail that."""
+
+        def decide() -> Txn | None:
+            return dismiss_failure(self._state, name, job_id, self._clock.now_ms())
+
+        return decide() is not None and await self._writer.write(decide, frees=True) is not None
 
     def _claim(self, attempt: str, body_hash: str, *, has_priority: bool) -> Claim | None:
         if not attempt:
@@ -255,16 +313,32 @@ class Jobs:
         may_start: bool = True,
     ) -> Submitted:
         """Accept a job, or return the job that one of its idempotency keys created earlier."""
+        decide = partial(self._decide, make, known_as, body_hash, now_ms)
+        return await self._write(decide, known_as, principal, may_start=may_start)
 
-        def decide() -> Txn | Submitted:
-            replayed = self._replay(known_as, body_hash, now_ms)
-            if replayed is not None:
-                return replayed
-            spec, txn = make()
-            for whose in {use.owner for use in known_as.uses}:
-                check_room(self._state, whose, known_as.key, now_ms)
-            return with_checks(txn, self._check(spec))
+    def _decide(
+        self,
+        make: Callable[[], tuple[JobSpec, Txn]],
+        known_as: _Identity,
+        body_hash: str,
+        now_ms: int,
+    ) -> Txn | Submitted:
+        replayed = self._replay(known_as, body_hash, now_ms)
+        if replayed is not None:
+            return replayed
+        spec, txn = make()
+        for whose in {use.owner for use in known_as.uses}:
+            check_room(self._state, whose, known_as.key, now_ms)
+        return with_checks(txn, self._check(spec))
 
+    async def _write(
+        self,
+        decide: Callable[[], Txn | Submitted],
+        known_as: _Identity,
+        principal: str,
+        *,
+        may_start: bool = True,
+    ) -> Submitted:
         done = await self._writer.write(
             decide, owner=principal, key=known_as.key, job_id=known_as.job_id, may_start=may_start
         )

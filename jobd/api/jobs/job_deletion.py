@@ -63,15 +63,18 @@ async def _erase_from_store(gateway: Gateway, job_id: str, if_match: int | None)
     try:
         view = await view_of(gateway, job_id)
     except NotFound:
-        if not files.has_results(job_id):
+        had_failed = await gateway.jobs.dismiss_failure("", job_id)
+        if not (had_failed or files.has_results(job_id)):
             raise
         await files.delete(job_id)  # they have outlived the job's history
         return
-    lookup = lookup_of(spec_of(view, job_id), find_job(view, job_id).record)
+    job = find_job(view, job_id).record
+    lookup = lookup_of(spec_of(view, job_id), job)
     if view is gateway.view:
         await gateway.jobs.delete(job_id, if_match)
     elif if_match not in (None, EXISTS, view.revision):
         raise PreconditionFailed(f"job {job_id} has moved to the history", revision=view.revision)
+    await gateway.jobs.dismiss_failure(job.name, job_id)
     if lookup is not None:
         await gateway.jobs.uncache(job_id, lookup)
     await files.delete(job_id)

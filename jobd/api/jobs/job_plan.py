@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.core.job.applied import already_applied
 from actors.core.spec import job_schema
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning
 from jobd.api.base.problem import places_of
 from jobd.api.base.stamp import stamp_or_none
+from jobd.api.jobs.applying import applying_of
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -36,6 +38,8 @@ async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
     """Return what would happen if the spec were submitted now, without submitting it."""
     warnings: list[SpecWarning] = []
     spec = await read_spec(call.body, call.clock(), warnings)
+    applying = await applying_of(call, spec)
+    applied = applying and already_applied(call.gateway.view, applying)
     outlook = call.gateway.forecast(spec)
     return Reply(
         Plan(
@@ -47,6 +51,7 @@ async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
             nodes=outlook["nodes"],
             cron=await cron_preview(spec.trigger.recurrence, spec.name, call.clock()),
             warnings=places_of(warnings),
+            applied_job=applied.job if applied else None,
         )
     )
 

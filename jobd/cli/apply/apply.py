@@ -28,7 +28,7 @@ from jobd.cli.apply.leftovers import (
     without_running,
 )
 from jobd.cli.apply.other_clones import clone_notice
-from jobd.cli.apply.plain_job import apply_job, mark_id
+from jobd.cli.apply.plain_job import apply_job, mark_id, plan_job
 from jobd.cli.apply.spec_tree import read_tree, recursive_option
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
@@ -125,8 +125,9 @@ def apply(
     """Create or update resources from spec files.
 
     A spec creates or updates the definition of its name, and replaces a job that still waits for
-    its time. A job without a trigger runs after each edit, and again if you apply it after a day
-    or with another token. To save a job without running it, give it `trigger: manual`.
+    its time. A job without a trigger runs once after each edit, whoever applies it. If it fails,
+    so does each `apply`, until a retry succeeds or you delete the job. To save a job without
+    running it, give it `trigger: manual`.
 
     A definition belongs to the project that saved it, and other projects need --adopt to change it.
     A project is its named set, or else its Git remote and its path there, or else its folder.
@@ -390,10 +391,15 @@ def _versions(client: Client, marks: Applied, document: Document) -> tuple[str, 
         effect = plan_definition(client, marks, document)
         namesakes = (id_ for id_ in effect["replaced"] if name_of(id_) == name)
         return next(namesakes, effect["id"]), effect["before"], effect["after"]
-    after = client.call(Ops.plan_job(body=document.text))["spec"]
+    planned = plan_job(client, marks, document)
+    after = planned["spec"]
+    if job_id := planned.get("applied_job"):
+        return f"job/{job_id}", after, after
     newest = items_of(client.call(Ops.list_jobs(name=name, limit=1)), "job")
     job = client.find(Ops.get_job(newest[0]["id"])) if newest else None
-    return (f"job/{job['id']}", job["spec"], after) if job else ("", None, after)
+    if job is None or (job["spec"] == after and "applied_job" in planned):  # it would run again
+        return "", None, after
+    return f"job/{job['id']}", job["spec"], after
 
 
 def _compared(old: list[str], spec: Any, before: str, document: Document) -> list[str]:

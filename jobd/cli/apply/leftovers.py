@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from actors.errors import PreconditionFailed
+from actors.model.mark import WITHDRAWN
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.client import Client
@@ -141,7 +142,7 @@ def _cancel(client: Client, job_id: str) -> dict[str, Any] | None:
     job = client.find(Ops.get_job(job_id))
     if job is None or not is_waiting(job):
         return None
-    cancel = Ops.cancel_job(job_id, body={"reason": "its spec is no longer in the applied files"})
+    cancel = Ops.cancel_job(job_id, body={"reason": WITHDRAWN})
     try:
         client.call(cancel.only_if(job["revision"]))
     except PreconditionFailed:

@@ -177,7 +177,7 @@ def test_the_palette_finds_secrets_tokens_and_namespaces_and_prefers_an_exact_na
 def test_unused_screens_are_under_more_and_names_are_found(memory_tab):
     tab = memory_tab
     tab.node.call("PUT", "/modules/resize.js", {"code": "export const run = () => 1;"})
-    for namespace in ("applied", "applied-missing"):
+    for namespace in ("applied", "applied-jobs", "applied-missing", "applied-projects"):
         tab.node.call("PUT", f"/kv/{namespace}/of-apply", 1)
     tab.log_in()
     menu = tab.page.get_by_label("Screens")

@@ -74,23 +74,10 @@ def test_namesakes_in_the_files_stay(folder):
     assert folder.there() == {"schedule/a", "pipeline/a", "hook/a"}
 
 
-def test_apply_says_when_a_job_runs_again(folder, served, monkeypatch):
-    folder.apply(a=job("a"))
-    (first,) = folder.jobs()
-    served.do(served.node.run, first)
-    assert folder.apply().err == ""
-    monkeypatch.setenv("JOBD_TOKEN", served.do(served.node.mint, "read", "run"))
-    assert f"a runs again; it last ran as job {first}" in folder.apply().err
+def test_a_token_that_only_runs_jobs_cannot_prune(folder, served, monkeypatch):
     monkeypatch.setenv("JOBD_TOKEN", served.do(served.node.mint, "run"))
-    assert folder.results(folder.apply(b=job("b", AT))) == ["created", "created"]
+    assert folder.results(folder.apply(a=job("a"), b=job("b", AT))) == ["created", "created"]
     folder.apply("--prune", code=77)
-
-
-def test_a_reverted_job_does_not_run_again_and_apply_says_so(folder):
-    for word in ("good", "bad", "good"):
-        ran = folder.apply(a=job("a") | {"args": [word]})
-    assert (folder.results(ran), len(folder.jobs())) == (["unchanged"], 2)
-    assert f"jobctl retry {folder.jobs()[1]}" in ran.err
 
 
 def _register(folder, name, *flags):

@@ -1,0 +1,115 @@
+"""An unchanged spec does nothing, whoever applies it and whenever. `diff` always agrees."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+
+from actors import limits
+from actors.core.job import evict
+from actors.model.codec import SCHEMA
+from actors.model.level import FLOOR
+from tests.unit.cli.applied_folder import CRON, Folder, job, make_clone
+
+MIGRATE = job("migrate")
+
+
+@pytest.fixture
+def folder(served, jobctl, tmp_path):
+    make_clone(tmp_path / "laptop", "git@git.invalid:ann/shop.git")
+    return Folder(served, jobctl, tmp_path / "laptop")
+
+
+def runs(folder, **specs):
+    """Return whether `apply` starts a job, and check that `diff` has foreseen that."""
+    folder.write(**specs)
+    before, diff = folder.jobs(), folder.jobctl("diff", "-f", str(folder.path))
+    folder.apply()
+    has_run = folder.jobs() != before
+    assert diff.code == int(has_run), diff.both
+    return has_run
+
+
+def end(folder, code=0):
+    job_id = folder.jobs("pending")[0]
+    folder.served.do(lambda: folder.served.node.run(job_id, code=code))
+    return job_id
+
+
+def expire(folder):
+    """Let every finished job and idempotency key go."""
+    served, node = folder.served, folder.served.node
+    node.clock.time_ms += 2 * limits.IDEMPOTENCY_TTL_S * 1000
+    ids = folder.jobs()
+    while txn := served.do(lambda: evict(node.state, ids, now_ms=node.clock.time_ms)):
+        served.do(node.commit, txn)
+    assert folder.jobs() == []
+
+
+def test_neither_a_clone_nor_a_token_nor_time_repeats_a_job(folder, served, tmp_path, monkeypatch):
+    (folder.path / "add.sql").write_text("insert")
+    assert runs(folder, a=MIGRATE | {"files": ["add.sql"], "timeout": "1m"})
+    end(folder)
+    expire(folder)
+    copy = shutil.copytree(folder.path, tmp_path / "ci", copy_function=shutil.copy)
+    ci = Folder(served, folder.jobctl, copy)
+    monkeypatch.setenv("JOBD_TOKEN", served.do(served.node.mint, "read", "run"))
+    assert not runs(ci)
+    assert not runs(ci, a=MIGRATE | {"files": ["add.sql"], "timeout": "60s"})
+    (ci.path / "add.sql").write_text("update")
+    assert runs(ci)
+    monkeypatch.setenv("JOBD_TOKEN", served.do(served.node.mint, "run"))
+    assert ci.results(ci.apply()) == ["unchanged"]
+
+
+def test_a_revert_is_a_change(folder):
+    assert [runs(folder, a=MIGRATE | {"args": [word]}) for word in "aaba"] == [1, 0, 1, 1]
+
+
+def test_namesakes_do_not_repeat_each_other(folder, served, tmp_path):
+    blog = Folder(served, folder.jobctl, tmp_path / "blog")
+    assert runs(folder, a=MIGRATE, b=MIGRATE | {"args": ["b"]})
+    assert runs(blog, a=MIGRATE | {"args": ["blog"]})
+    for _ in range(3):
+        end(folder)
+    expire(folder)
+    assert not runs(folder) and not runs(blog)
+
+
+@pytest.mark.parametrize("way_out", ["retry", "delete", "delete when gone"])
+def test_a_failed_job_fails_each_apply(folder, jobctl, way_out):
+    folder.apply(a=MIGRATE)
+    failed = end(folder, code=1)
+    assert f"`jobctl retry {failed}`" in folder.apply(z=job("z", CRON), code=76).err
+    assert (folder.there(), folder.jobs()) == ({"schedule/z"}, [failed])
+    if way_out == "retry":
+        jobctl("retry", failed, code=0)
+        second = end(folder, code=1)
+        folder.apply(code=76)
+        jobctl("retry", second, code=0)
+        end(folder)
+    else:
+        folder.served.node.clock.time_ms += 60_000
+        if way_out == "delete when gone":
+            expire(folder)
+            assert f"`jobctl job delete {failed}`" in folder.apply(code=76).err
+        jobctl("job", "delete", failed, code=0)
+    assert not runs(folder)
+    expire(folder)
+    assert not runs(folder)
+
+
+@pytest.mark.parametrize("code", [0, 1])
+def test_a_retained_job_of_the_previous_release_counts(folder, served, code):
+    spec = {"name": "migrate", "shell": "psql -f add.sql"}
+    folder.set_level(FLOOR)
+    served.api("POST", "/jobs", spec)
+    end(folder, code)
+    folder.set_level(SCHEMA)
+    folder.write(a=spec)
+    folder.jobctl("diff", "-f", str(folder.path), code=0)
+    folder.apply(code=76 if code else 0)
+    expire(folder)
+    folder.apply(code=76 if code else 0)
+    assert folder.jobs() == []
