@@ -38,9 +38,7 @@ def _remote_of(top: Path) -> str:
         names = os.fsdecode(run_git(top, "remote")).split()
         name = "origin" if "origin" in names else next(iter(names), "")
         return name and os.fsdecode(run_git(top, "remote", "get-url", "--", name))
-    with suppress(
-        OSError, ValueError, JobdError
-    ):  # Git is missing, or distrusts the folder's owner
+    with suppress(OSError, ValueError, JobdError):  # Git is missing, or has refused
         return next(iter(remotes_of(top)), "")
     return ""
 

@@ -43,7 +43,7 @@ from actors.core.job.work import Work, event, pipeline_of, put
 from actors.core.records import buckets
 from actors.core.records.content import Change, combined
 from actors.core.store.level import as_storable
-from actors.core.store.txn import Check, Op, Txn, absent, at, merged
+from actors.core.store.txn import Check, Op, Txn, absent, at
 from actors.core.store.view import View
 from actors.errors import Conflict, JobdError
 from actors.model import keys
@@ -125,10 +125,7 @@ def accept(
         resumes=directory,
         date=date,
     )
-    txn = _stored(view, job_id, spec, _related(view, record, spec, claim), held, idempotency, code)
-    if retry_of and (listings := record_retry(view, spec.name, retry_of, job_id, now_ms)):
-        return merged(now_ms, txn, *listings)
-    return txn
+    return _stored(view, job_id, spec, _related(view, record, spec, claim), held, idempotency, code)
 
 
 def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
@@ -186,6 +183,8 @@ def _stored(
     job_key, now_ms = keys.job(job_id), record.submitted_ms
     if record.workspace:
         held = combined(held, join_line(view, job_id, record, spec))
+    if record.retry_of:
+        held = combined(held, *record_retry(view, spec.name, record.retry_of, job_id))
     if spec.cache is not None:
         spec, record, held = _through_cache(view, job_id, spec, record, held, code)
     if record.cause is not None and (added := add_to_ancestors(view, spec, record)).ops:

@@ -16,6 +16,7 @@ from typing import Final, Literal, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from actors.core.records.content import Change
 from actors.core.records.values import check_room_for_value
 from actors.core.store.txn import Txn, as_read, merged
 from actors.core.store.view import View
@@ -72,10 +73,10 @@ def record_retained(view: View, applying: Applying, now_ms: int) -> Txn | None:
     return record_applied(view, applying, applying.retained, now_ms)
 
 
-def record_retry(view: View, name: str, old_id: str, new_id: str, now_ms: int) -> list[Txn]:
+def record_retry(view: View, name: str, old_id: str, new_id: str) -> list[Change]:
     """Return the changes that add a retry to the entries of its job."""
     return [
-        _put(view, key, replace(entry, retries=(*entry.retries, new_id)[-_RETRIES:]), now_ms)
+        _change(view, key, replace(entry, retries=(*entry.retries, new_id)[-_RETRIES:]))
         for key, entry in _entries(view, name)
         if old_id in (entry.job, *entry.retries) and entry.outcome != "done"
     ]
@@ -145,4 +146,8 @@ def _entries(view: View, name: str) -> Iterator[tuple[str, AppliedJob]]:
 
 
 def _put(view: View, key: str, entry: AppliedJob, now_ms: int) -> Txn:
-    return Txn((as_read(view, key),), ((key, encode(msgspec.json.encode(entry))),), now_ms=now_ms)
+    return Txn(*_change(view, key, entry), now_ms=now_ms)
+
+
+def _change(view: View, key: str, entry: AppliedJob) -> Change:
+    return Change((as_read(view, key),), ((key, encode(msgspec.json.encode(entry))),))

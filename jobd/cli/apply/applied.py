@@ -104,7 +104,7 @@ class Applied:
         """Return a document's project. That of stdin is the current folder's."""
         folder = Path(document.file).parent.resolve()
         tree = next(filter(folder.is_relative_to, sorted(self._recursed)), None)
-        return Claim(self._project_of(folder), tree and self._project_of(tree))
+        return Claim(self._project_of(folder), self._project_of(tree) if tree else None)
 
     def is_of_project(self, id_: str, document: Document) -> bool | None:
         """Return whether a marked definition is of a document's project, or None if it has none."""

@@ -75,7 +75,7 @@ def _submit(client: Client, marks: Applied, document: Document) -> tuple[str, bo
 
 
 def _applying(endpoint: Endpoint, marks: Applied, document: Document) -> Operation[Any]:
-    """A spec is the next version of its set's last one, unless the files have others of its name."""
+    """A spec succeeds the last one of its name and set, unless the files have namesakes."""
     values = values_of(document)
     has_namesakes = marks.names[values["name"]] > 1
     source = _digest(values) if has_namesakes else marks.set_for(document) or "stdin"

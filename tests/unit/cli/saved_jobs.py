@@ -26,8 +26,9 @@ def set_level(served, schema=SCHEMA):
 
 
 def save(served, **keys):
-    answer = served.api("POST", "/jobs", {k: v for k, v in (JOB | keys).items() if v})
-    assert answer.status == 201, answer.json
+    spec = {key: value for key, value in (JOB | keys).items() if value}
+    answer = served.api("PUT", f"/definitions/{spec['name']}", spec)
+    assert answer.status == 200, answer.json
 
 
 def started(jobctl, *words):
