@@ -10,6 +10,7 @@ from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from actors.core.define.define import Defined
+from actors.core.define.projects import foreign_project
 from actors.core.define.request import DefineRequest, Files
 from actors.core.define.rivals import replaced_by
 from actors.core.pipeline_spec import ReadPipeline
@@ -115,6 +116,8 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     _check_scopes(call, request)
     # A preview only warns about the pipeline that it starts, which may be saved first.
     refuse_certain(marked(warnings, _ignored(request)))
+    if equal := _equal_in_other_project(call, request):
+        return Reply(_as_shown(call, equal))
     view, effects = call.gateway.view, list[DefinitionPut]()
     of_edit: list[SpecWarning] = []
 
@@ -129,9 +132,22 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     effect = replace(
         effects[-1], revision=revision, warnings=places_of(warnings, _ignored(request))
     )
-    if not call.principal.may("read"):
-        effect = replace(effect, before=None, applied_from=None)
-    return Reply(effect, revision=revision, etag=revision)
+    return Reply(_as_shown(call, effect), revision=revision, etag=revision)
+
+
+def _as_shown(call: Call[Any, bytes], effect: DefinitionPut) -> DefinitionPut:
+    return effect if call.principal.may("read") else replace(effect, before=None, applied_from=None)
+
+
+def _equal_in_other_project(call: Call[Any, bytes], request: DefineRequest) -> DefinitionPut | None:
+    """Return the effect of a spec that another project has saved, perhaps with other comments."""
+    view, owner = call.gateway.view, request.owner
+    if not isinstance(owner, Files) or not foreign_project(view, request, [request.key]):
+        return None
+    adopting = request._replace(owner=owner._replace(adopts=True))
+    defined = call.gateway.definitions.plan(adopting, _expected(call, request))
+    effect = effect_of(view, adopting, defined)
+    return effect if effect.result == "unchanged" else None
 
 
 @ROUTES.add(
@@ -153,6 +169,8 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     trigger or a hook names.
     """
     request, warnings = await _read(call)
+    if equal := _equal_in_other_project(call, request):
+        return Reply(equal)
     defined = call.gateway.definitions.plan(request, _expected(call, request))
     effect = effect_of(call.gateway.view, request, defined)
     warnings += defined.warnings

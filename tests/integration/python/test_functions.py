@@ -392,13 +392,13 @@ def test_the_traceback_of_a_refused_call_shows_the_remedy(on):
         on(f.square, environment={"KEY": {"secret": "absent"}}).submit(1)
 
 
-def test_replacing_a_schedule_by_other_work_gives_a_warning(client, on, caplog):
-    def define(function, every, argument):
-        caplog.clear()
-        on(function, name="replaced", trigger={"every": every}).submit(argument)
-        return caplog.text
+def test_replacing_a_schedule_by_other_work_is_refused(client, on):
+    def define(function, every, argument, **more):
+        on(function, name="replaced", trigger={"every": every}, **more).submit(argument)
 
-    assert not define(f.square, "10h", 1) + define(f.square, "30h", 1)
-    assert "replaced the schedule replaced, which had another input;" in define(f.square, "30h", 2)
-    assert "another function and input;" in define(f.greet, "30h", "a")
+    define(f.square, "10h", 1)
+    define(f.square, "30h", 1)
+    with pytest.raises(Conflict, match="has another function and input;"):
+        define(f.greet, "30h", "a")
+    define(f.square, "30h", 2, ignore=["replaced_work"])
     client.schedules.delete("replaced")

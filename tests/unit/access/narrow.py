@@ -30,7 +30,7 @@ class Shop(ControlledNode):
 
     def save(self, name: str, token: str = "", **keys: Any) -> None:
         saved = {"name": name, "trigger": "manual", "input": {"key": HIDDEN}}
-        self.call("POST", "/jobs", STEP | saved | keys, token=token)
+        self.call("PUT", f"/definitions/{name}", STEP | saved | keys, token=token)
 
     def start(self, token: str, **body: Any) -> str:
         return self.call("POST", "/triggers/ship/fire", body, token=token)["id"]

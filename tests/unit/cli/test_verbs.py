@@ -226,7 +226,7 @@ def test_a_retry_says_that_its_spec_is_outdated(served, jobctl, kind, when):
     unchanged = jobctl("job", "retry", job)
     assert "has changed" not in unchanged.err
     jobctl("cancel", made(unchanged))
-    served.api("POST", "/jobs", JOB | {"cmd": "fixed", "trigger": when})
+    served.api("PUT", "/definitions/a", JOB | {"cmd": "fixed", "trigger": when})
     for each in (job, made(unchanged)):
         assert "the definition of a has changed" in jobctl("job", "retry", each).err
 

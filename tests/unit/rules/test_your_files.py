@@ -180,8 +180,8 @@ def desk(served, jobctl, tmp_path, monkeypatch):
 
 
 def warnings(ran):
-    """The node in memory runs only commands, and checkpoints and batches are other matters."""
-    others = ("_fitting_node]", "unused_checkpoint]")
+    """The node in memory runs only commands, and checkpoints and owners are other matters."""
+    others = ("_fitting_node]", "unused_checkpoint]", "taken_name]")
     lines = (line for line in ran.err.splitlines() if "warning" in line)
     return [line for line in lines if not line.endswith(others)]
 
@@ -221,7 +221,7 @@ def test_the_rule(desk, case):
                 text = desk.print_spec()
                 is_frozen = any(key in text for key in ("set:", "code:", "dependencies:", "JOBD_"))
                 assert (is_frozen, "stored cop" in text) == (not is_here, not is_here), text
-            ran = desk.ok("apply", "-f", desk.printed)
+            ran = desk.ok("apply", "-f", desk.printed, *["--adopt"] * is_noticed)  # another folder
             assert ("unchanged" not in ran.text) == is_noticed
             assert desk.saved_version(case.kind) == current
             if case.kind != "consumer":
