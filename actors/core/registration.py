@@ -102,6 +102,29 @@ def is_finished(view: View, name: str, now_ms: int) -> bool:
     return entry is not None and not entry.record.may_fire(fires, now_ms)
 
 
+def twins_of(view: View, name: str, now_ms: int) -> dict[str, str]:
+    """Return the registrations of other jobs that call the same function on the same occasions."""
+    own, twins = registered_by(view, name), {}
+    wanted = _calls(view, name) if own else None
+    for key, entry in view.scan(keys.REGISTRATIONS):
+        other, job = keys.last(key), entry.record.job
+        if job != own and _calls(view, other) == wanted and not is_finished(view, other, now_ms):
+            twins[other] = job
+    return twins
+
+
+def _calls(view: View, name: str) -> tuple[object, ...]:
+    """Return a registration's function and context, and its times, events or topic."""
+    template = view.get(keys.template(name))
+    backend = template.record.backend if template else {}
+    called = backend.get("function"), backend.get("context")
+    if schedule := view.get(keys.schedule(name)):
+        return *called, schedule.record.recurrence.cron, schedule.record.recurrence.timezone
+    if trigger := view.get(keys.trigger(name)):
+        return *called, trigger.record.events, trigger.record.stream and trigger.record.stream.topic
+    return called
+
+
 def _fingerprint(template: JobSpec, wanted: RegistrationSpec, principal: str) -> str:
     """Return a hash of the registration, by which an unchanged repeat is recognized."""
     trigger = _hashed(asdict(template.trigger), up_to="webhook")

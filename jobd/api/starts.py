@@ -42,7 +42,10 @@ ROUTES: Final = Routes()
     errors=("conflict", "invalid_spec"),
 )
 async def fire_schedule(call: Call[ChangeQuery, FireBody]) -> Reply:
-    """Run a schedule's job now, regardless of its scheduled times."""
+    """Run a schedule's job now, regardless of its scheduled times.
+
+    Unless its `overlap` is `allow`, this is refused while a scheduled job is unfinished.
+    """
     target = entry_of(call.gateway.view, call.path("name")).record.target
     written, new_id = await _start(call, fire_now, target, "fire")
     return _reply(call, written, new_id)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import secrets
-import shlex
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -19,7 +18,6 @@ from actors.core.text.workspace_refusals import workspace_refusal, workspace_rem
 from actors.errors import Conflict, Forbidden, InvalidInput, NotFound
 from actors.folders.resuming import Version
 from actors.model.ids import make_id
-from actors.model.notice import Notice
 from actors.model.workspace_files import AskedFile, HeldFile
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
@@ -36,7 +34,7 @@ from jobd.files.sources import Source, with_sets
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
 from jobd.files.workspaces.workspace_review import Cluster
 from jobd.files.workspaces.workspace_sending import Run, with_workspace_sets
-from jobd.notices import mention, repeating, report
+from jobd.notices import mention, repeating
 
 
 class Sender(NamedTuple):
@@ -200,7 +198,7 @@ def _former_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
     former = [] if sender.is_dry_run else _workspaces_of(sender.call, local)
     if sender.confirm is None:
         if former:
-            report(_left_behind_notice(local, former[0]))
+            raise _left_behind(former)
         return None
     for found in former:
         question = "Continue in that workspace, instead of starting a new one?"
@@ -226,13 +224,12 @@ def _lost_mark_fact(found: dict[str, Any]) -> str:
     return f"this folder has no {LOCAL_STATE}/, but its path has workspace {found['id']} ({about})"
 
 
-def _left_behind_notice(local: LocalWorkspace, found: dict[str, Any]) -> Notice:
-    return Notice(
-        "workspace_left_behind",
-        f"{_lost_mark_fact(found)}, whose files a new workspace lacks",
-        f"to return there, run `jobctl workspace delete {shlex.quote(local.as_typed)} --all` "
-        "after this run, and start the next run in a terminal; to give up the old files, run "
-        f"`jobctl workspace delete {found['id']} --all`",
+def _left_behind(former: list[dict[str, Any]]) -> Conflict:
+    deletions = " && ".join(f"jobctl workspace delete {each['id']} --all" for each in former)
+    return Conflict(
+        f"{_lost_mark_fact(former[0])}, whose files a new workspace would lack",
+        remedy="To continue in that workspace, run jobctl in a terminal once.\n"
+        f"To give up its files and start a new one, run `{deletions}`.",
     )
 
 

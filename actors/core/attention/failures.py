@@ -11,7 +11,7 @@ from actors.core.attention.same_work import as_text, descriptions_of
 from actors.core.attention.seen import is_seen
 from actors.core.health.apps import app_of
 from actors.core.health.origin import origin_of
-from actors.core.health.results import is_inconclusive, result_of
+from actors.core.health.results import is_inconclusive, is_rejected, result_of
 from actors.core.health.subjects import notifies, subject_name
 from actors.core.health.unprocessed import is_left_to_group, source_of
 from actors.core.job.display.display_name import display_name
@@ -48,7 +48,7 @@ class PastFailures:
         """Take a failed job with its spec, or a failed run. Call `add_recorded` first."""
         view = self._view
         self._note_original(key, work)
-        if work.since_ms <= self._from_ms or _is_part(work):
+        if work.since_ms <= self._from_ms or _is_part(work) or is_rejected(view, key, work):
             return
         if spec and _calls_deleted_app(view, spec):
             self._failures.pop(key, None)  # the app's health record outlasts the app

@@ -35,9 +35,22 @@ def result_of(view: View, key: str, work: Job | Run) -> HealthFinding:
             detail += ", and it has warnings"
     elif state == "cancelled" and (work.stop_cause or released_cause(state, detail)) == "next_run":
         state, detail = "failed", "it was still unfinished when the next run was due"
+    elif is_rejected(view, key, work):
+        state = "cancelled"
     elif isinstance(work, Job) and state == "failed":
         detail = failure_text(work) or detail
     return with_log(view, HealthFinding(state, work.since_ms, detail, key))
+
+
+def is_rejected(view: View, key: str, work: Job | Run) -> bool:
+    """Return whether a run has failed only because a person has rejected a step."""
+    if not isinstance(work, Run) or (work.state, work.reason) != ("failed", "step"):
+        return False
+    if (plan := plan_of(view, work.definition)) is None:
+        return False
+    steps = standing_of(view, keys.last(key)).steps
+    others = [name for name, step in steps.items() if step.reason != "rejected"]
+    return len(others) < len(steps) and not fatal_step(plan, steps, others)
 
 
 def listed(failures: Sequence[SeparateFailure]) -> tuple[SeparateFailure, ...]:

@@ -130,7 +130,7 @@ _JAVASCRIPT: Final = {
         "The script registered a function that it doesn't have, so the registration's jobs fail."
     ),
     "doubtful_registration": (
-        "The script registered a function for a topic or an event that may never start it."
+        "The script registered a function that may never start, or that has another name too."
     ),
     "finished_registration": (
         "The script's registration has already started as many jobs as its limit allows."

@@ -21,9 +21,6 @@ CODES: Final[dict[str, str]] = {
     "cluster_unavailable": ("The Python client can't reach its cluster, and keeps trying."),
     "damaged_files": ("A backup has a file set whose contents are damaged."),
     "damaged_records": ("A node's replica of a stream has damaged records."),
-    "foreign_checkpoint": (
-        "You resumed by name, and the job of that name comes from another folder."
-    ),
     "fragile_cluster": (
         "After a change of its voters, the cluster tolerates fewer failures than you may expect."
     ),
@@ -44,8 +41,8 @@ CODES: Final[dict[str, str]] = {
         "The Python client couldn't show the whole log of a job for which it waited."
     ),
     "left_by_clone": (
-        "Another clone has applied definitions that your files don't contain. `--prune` keeps "
-        "them, because your clone may be outdated."
+        "Another clone has applied definitions that your files don't contain. `--prune` refuses "
+        "to delete them, because your clone may be outdated."
     ),
     "left_records": (
         "You have deleted or moved a stream trigger, or deleted its topic, but some records were "
@@ -74,7 +71,6 @@ CODES: Final[dict[str, str]] = {
         "The node is more than one release behind your client, so commands may fail or ignore "
         "what you ask for. You can still back it up and upgrade it."
     ),
-    "one_job_of_sweep": "You used a sweep's name for the results of a single job.",
     "other_secret_key": (
         "A Django task runs with another `SECRET_KEY` than the site that enqueued it."
     ),
@@ -82,13 +78,9 @@ CODES: Final[dict[str, str]] = {
     "redirected_terminal": (
         "You redirected the output of a command that has a terminal in its job."
     ),
-    "restore_without_hold": (
-        "A script restored a backup without saying whether the cluster should hold its work."
-    ),
     "server_unavailable": (
         "A call to a warm class waits, because its server is busy or unavailable."
     ),
-    "several_folders": "A name belongs to the jobs of several folders, and none is yours.",
     "still_needed": ("Other definitions still name the object that you have deleted."),
     "unencrypted_token": ("Your token travels over the network without TLS."),
     "unsearched_folders": (

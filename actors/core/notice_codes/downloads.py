@@ -24,10 +24,6 @@ CODES: Final[dict[str, str]] = {
         "You edited files while the job ran. The download is newer than those edits, so `make` "
         "may miss them."
     ),
-    "newest_job_unsuccessful": (
-        "You downloaded or kept a job by its name, and that job didn't succeed, although an "
-        "earlier job did."
-    ),
     "task_files_deleted": (
         "The files of some of a fan-out's tasks have been deleted, so the download lacks their "
         "folders."

@@ -20,10 +20,6 @@ CODES: Final[dict[str, str]] = {
         "Your edit or your answer has replaced a file of a workspace or a resumed job. That file "
         "is now in `.jobd-replaced/` on the node."
     ),
-    "workspace_left_behind": (
-        "The folder has lost its `.jobd-workspace/`, so the run starts a new workspace. The old "
-        "one stays on its node."
-    ),
     "workspace_path_changed": (
         "The workspace has moved to a node on which its absolute path is different."
     ),

@@ -135,11 +135,13 @@ def fire_now(
     trace: str = "",
     override: Adaptation = unchanged,
 ) -> Txn | Refused:
-    """Return the transaction that starts a schedule's job or run now, despite its overlap policy.
+    """Return the transaction that starts a schedule's job or run now, whatever its times.
 
-    `cause` is the job that made the request, or None for a person. Raises NotFound.
+    `cause` is the job that made the request, or None for a person. Raises NotFound, and Conflict
+    beside work that the schedule has started by itself, unless its overlap policy allows that.
     """
     turn = Turn(view, name, entry_of(view, name), now_ms)
+    _check_no_overlap(turn, name)
     started = turn.start(
         now_ms,
         due_ms=now_ms,
@@ -155,6 +157,19 @@ def fire_now(
         return started
     turn.track(started)
     return turn.txn()
+
+
+def _check_no_overlap(turn: Turn, name: str) -> None:
+    schedule = turn.schedule
+    by_hand = {fire.started for fire in schedule.recent if fire.reason == "manual"}
+    scheduled = [each for each in turn.running if each not in by_hand]
+    if scheduled and schedule.recurrence.overlap != "allow":
+        noun = "run" if schedule.target.kind == "pipeline" else "job"
+        raise Conflict(
+            f"the scheduled {noun} {scheduled[-1]} of {name} has not finished",
+            remedy=f"Wait for it with `jobctl wait {scheduled[-1]}`, or cancel it.\n"
+            "To let both run, give the schedule `overlap: allow`.",
+        )
 
 
 def backfill(

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 import click
 
-from actors.errors import Forbidden, InvalidSpec, JobdError
+from actors.errors import Conflict, Forbidden, InvalidSpec, JobdError
 from actors.model.ids import NAME_RE
 from jobd.cli.apply.absent_programs import note_absent_modules, note_absent_scripts
 from jobd.cli.apply.applied import Applied, name_of, operation_on, set_of
@@ -22,6 +22,7 @@ from jobd.cli.apply.apply_outlook import note_unplaceable
 from jobd.cli.apply.definition import apply_definition, plan_definition
 from jobd.cli.apply.leftovers import (
     cancel_replaced_jobs,
+    check_unneeded,
     is_agreed,
     leftovers,
     prune,
@@ -156,10 +157,15 @@ def apply(
     may_prune = partial(is_agreed, tree, prunes=prunes, yes=yes)
     applied: list[dict[str, Any]] = []  # it is printed even if the rest fails
     if notice := clone_notice(session, tree, marks):
+        if prunes:
+            raise Conflict(f"nothing was applied: {notice.text}", remedy=notice.remedy)
         warn(notice)
     try:
         list(_each_of(documents, partial(_apply, session, marks, may_prune, applied)))
-        if may_prune(gone := leftovers(session.client, marks)):
+        gone = leftovers(session.client, marks)
+        if prunes:
+            check_unneeded(session.client, gone)
+        if may_prune(gone):
             applied.extend(prune(session.client, marks, gone))
         if prunes and marks.refusal:
             raise marks.refusal

@@ -9,17 +9,17 @@ from typing import Any, Final
 
 import click
 
-from actors.errors import PreconditionFailed
+from actors.errors import Conflict, PreconditionFailed
 from actors.model.mark import WITHDRAWN
 from jobd.cli.apply.applied import Applied, name_of, operation_on
 from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.client import Client
-from jobd.cli.base.deletion import warn_about_followers, warn_about_referrers
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import note
 from jobd.cli.specs.documents import Document, noun_of, values_of
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items
+from jobd.files.sizes import some_of
 
 _REGISTERING_S: Final = 10  # how long a script may take to register its functions again
 
@@ -92,6 +92,21 @@ def leftovers(client: Client, marks: Applied) -> list[str]:
     return found
 
 
+def check_unneeded(client: Client, gone: Sequence[str]) -> None:
+    """Raise Conflict if a definition that stays still names one of those to be pruned."""
+    for id_ in (each for each in gone if not each.startswith("job/")):
+        hook = client.find(Ops.get_hook(name_of(id_))) if id_.startswith("hook/") else None
+        job = hook["spec"].get("job") if hook else None  # it has a name of its own
+        for key in (id_, f"job/{job['name']}") if job else (id_,):
+            referrers = client.call(Ops.list_referrers(to=key))["definitions"]
+            if staying := [each for each in referrers if each not in gone]:
+                raise Conflict(
+                    f"nothing was deleted, because {key} is still needed by {some_of(staying)}",
+                    remedy="To keep it, put its spec back.\n"
+                    f"To delete it anyway, run `jobctl delete {id_}`.",
+                )
+
+
 def is_agreed(tree: SpecTree, gone: Sequence[str], *, prunes: bool, yes: bool) -> bool:
     """Name what the files no longer contain, and return whether to delete it. Raises Failure."""
     for id_ in gone:
@@ -116,7 +131,6 @@ def is_agreed(tree: SpecTree, gone: Sequence[str], *, prunes: bool, yes: bool) -
 
 def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[str, Any]]:
     """Delete definitions and cancel waiting jobs, and yield the results."""
-    hooks = [client.find(Ops.get_hook(name_of(id_))) for id_ in gone if id_.startswith("hook/")]
     for id_ in gone:
         if not id_.startswith("job/"):
             marks.delete(id_)
@@ -126,10 +140,6 @@ def prune(client: Client, marks: Applied, gone: Sequence[str]) -> Iterator[dict[
                 if job["id"] in jobs:
                     marks.forget(spec)
             yield {"result": "cancelled", "name": job["name"], "id": job["id"], "file": ""}
-    for id_ in gone:
-        warn_about_referrers(client, id_)
-    for hook in filter(None, hooks):
-        warn_about_followers(client, hook)
 
 
 def deleted_row(id_: str) -> dict[str, Any]:

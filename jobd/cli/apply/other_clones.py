@@ -126,6 +126,6 @@ def _notice(left: list[str], marks: Applied) -> Notice:
     return Notice(
         "left_by_clone",
         f"these files don't contain {some_of(left)}, which another clone has applied (see its "
-        f"{marks.mark(left[0]).shown_file}), so --prune keeps {them}",
+        f"{marks.mark(left[0]).shown_file}), so --prune can't delete {them}",
         f"If your files are up to date, delete {them}: `{jobctl_line('delete', *left)}`",
     )

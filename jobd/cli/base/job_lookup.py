@@ -7,20 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
+from operator import itemgetter
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.model.ids import is_id
-from actors.model.notice import Notice
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
-from jobd.cli.base.job_results import check_artifacts, has_results, warn_of_failure
+from jobd.cli.base.job_results import check_artifacts, check_no_better_job, has_results
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.namesakes import missing_job_remedy, peek
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.resumed_job import jobs_to_resume, warn_of_unfinished
-from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, Session, only_of
 from jobd.client.job_names import (
     Job,
@@ -94,7 +93,7 @@ def look_up(
     if need.usage:
         check_artifacts(session.client, named.jobs, need.usage, may_run=need != FROM_JOB)
     if need == KEEP and job["state"] in STATES["job", True]:
-        warn_of_failure(session.client, job, named.jobs, "jobctl job keep")
+        check_no_better_job(session.client, job, named.jobs, "jobctl job keep")
     if need == RESUME:
         if not is_watched():  # a terminal gets this in the new job's first line
             note(f"jobctl: resuming job {job['id']}")
@@ -165,7 +164,7 @@ def _chosen(
 def _say_choice(
     session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named, job: Job
 ) -> None:
-    """Name the chosen job, unless the name simply means its newest job."""
+    """Name the chosen job, unless the name simply means its newest job. Raises Failure."""
     folder = folder_of(job) if need == FROM_JOB else named.sent_from(job)
     is_foreign = folder not in ("", *real_paths(places))
     reasons = _reasons(name, need, named, job, folder if is_foreign else "")
@@ -177,15 +176,25 @@ def _say_choice(
     rivals = (each for each in named.jobs if named.sent_from(each) not in ("", folder))
     rival = next((each for each in rivals if folder_of(each) not in real_paths(places)), None)
     if is_foreign and rival and not need.refuses and need != RESUME:  # they have their own checks
-        remedy = f"For the job from {folder_of(rival)}, give its id, "
-        warn(Notice("several_folders", text, remedy + hinted_id(session.client, rival["id"])))
-    elif _is_one_of_sweep(job, name, need) and need.uses_results:
-        remedy = f"To choose among them, run `jobctl job compare {name}`, and give an id"
-        warn(Notice("one_job_of_sweep", text, remedy))
-    elif reasons:
+        of_folders = {named.sent_from(each): each for each in reversed(named.jobs)}
+        found = sorted(of_folders.values(), key=itemgetter("id"), reverse=True)
+        raise _in_doubt(session, found, f"{name} names the jobs of several other folders")
+    if _is_one_of_sweep(job, name, need) and need.uses_results:
+        found = session.client.run(jobs_of_sweep(job, name))[::-1]
+        advice = f" To choose among them, run `jobctl job compare {name}`."
+        raise _in_doubt(session, found, f"{name} means a sweep, but this needs one job", advice)
+    if reasons:
         note(f"jobctl: {text}")
     elif job["id"] != named.jobs[0]["id"] and not need.refuses:
         remark(f"{text}.")
+
+
+def _in_doubt(session: Session, jobs: list[Job], cause: str, advice: str = "") -> Failure:
+    """List the jobs that a name may mean, and return the refusal."""
+    from jobd.cli.base.candidates import candidate_lines  # only a refusal draws this list
+
+    note(*candidate_lines(session.client, "job", jobs[:LISTED]))
+    return Failure(cause, remedy=f"Use an id instead of the name.{advice}", exit_code=USAGE)
 
 
 def surprise_in(name: str, named: Named, job: Job, need: Need = NEWEST) -> str:

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from actors import limits
-from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
-from jobd.cli.base.failure import NOT_FOUND, Failure
-from jobd.cli.base.output import warn
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.resumed_job import has_checkpoint
 from jobd.cli.base.screen_reads import hinted_id, if_available
 from jobd.cli.base.session import STATES
@@ -48,7 +46,7 @@ def _has_artifacts(client: Client, job: Job) -> bool:
 
 
 def check_artifacts(client: Client, jobs: list[Job], usage: str, *, may_run: bool) -> None:
-    """Raise Failure if the first of a name's jobs has no artifacts, and warn if it has failed.
+    """Raise Failure if the first of a name's jobs has no artifacts, or failed after a success.
 
     `usage` precedes a job's id in the remedy. With `may_run`, an unfinished job may have files.
     """
@@ -59,17 +57,20 @@ def check_artifacts(client: Client, jobs: list[Job], usage: str, *, may_run: boo
         if good or not (may_run or job["state"] == "succeeded"):
             raise _without_artifacts(client, job, good, usage)
     else:
-        warn_of_failure(client, job, jobs, usage)
+        check_no_better_job(client, job, jobs, usage)
 
 
-def warn_of_failure(client: Client, job: Job, jobs: list[Job], usage: str) -> None:
-    """Name the last success before a job that has failed. Its files may be only those you sent."""
+def check_no_better_job(client: Client, job: Job, jobs: list[Job], usage: str) -> None:
+    """Raise Failure if a job hasn't succeeded, but an earlier one has. Its files may be partial."""
     earlier = (each for each in jobs if each["id"] < job["id"])  # ids sort by time
     good = next((each for each in earlier if each["state"] == "succeeded"), None)
     if good and job["state"] not in ("running", "succeeded"):
-        text = f"the name means job {shown_id(job['id'])}, whose state is "
-        remedy = f"For the last successful job, use `{usage} {hinted_id(client, good['id'])}`"
-        warn(Notice("newest_job_unsuccessful", text + job["state"], remedy))
+        raise Failure(
+            f"that name's newest job hasn't succeeded ({job['state']}), but an earlier one has",
+            remedy=f"For the last successful job, use `{usage} {hinted_id(client, good['id'])}`.\n"
+            f"For the newest job, use `{usage} {hinted_id(client, job['id'])}`.",
+            exit_code=USAGE,
+        )
 
 
 def _without_artifacts(client: Client, job: Job, good: Job | None, usage: str) -> Failure:

@@ -42,10 +42,10 @@ def say_done(text: str, *, plain: str = "") -> None:
 def say_place(saved: dict[str, Any], *, with_flags: bool = False) -> None:
     """Say where a definition will run, and take that out of the node's response.
 
-    Output for scripts thus keeps its shape. A pipe gets no line for an unchanged definition.
+    Output for scripts thus keeps its shape. An unchanged definition gets no line.
     """
     runs_on = saved.pop("runs_on", None)
-    if not runs_on or (saved.get("result") == "unchanged" and not is_watched()):
+    if not runs_on or saved.get("result") == "unchanged":
         return
     message = runs_on["message"]
     if with_flags and runs_on["unpinned"]:

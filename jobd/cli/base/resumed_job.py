@@ -9,7 +9,9 @@ import click
 
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
+from jobd.cli.base.drawing.words import capitalized
 from jobd.cli.base.ending import shown_id
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import is_attended, note, warn
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import STATES
@@ -29,17 +31,26 @@ def jobs_to_resume(client: Client, jobs: list[Job], places: Sequence[str | Path]
     other = folder_of(jobs[0])
     chosen = _newest_with_save(client, [job for job in jobs if has_own or folder_of(job) == other])
     if folder_of(chosen) not in ("", *folders):
-        text = (
-            f"the newest job of that name was sent from {folder_of(chosen)}, so its checkpoint "
-            "may be another project's"
-        )
-        warn(Notice("foreign_checkpoint", text, "If you mean that job, give its id"))
-        if is_attended():  # a resume takes the checkpoint from that project
-            click.confirm("Resume it anyway?", abort=True, err=True)
+        _confirm_foreign(client, chosen)
     if has_own:
         return [chosen]
     rivals = (job for job in jobs if folder_of(job) != other and job["state"] != "succeeded")
     return [chosen, *(job for job in rivals if has_checkpoint(_detail(client, job)))]
+
+
+def _confirm_foreign(client: Client, job: Job) -> None:
+    """Ask before a resume takes the checkpoint from another project. Raises Failure, Abort."""
+    fact = (
+        f"the newest job of that name was sent from {folder_of(job)}, so its checkpoint may be "
+        "another project's"
+    )
+    if not is_attended():
+        remedy = (
+            f"If you mean that job, use `--resume {hinted_id(client, job['id'])}`.\n"
+            "To start from scratch, leave out --resume."
+        )
+        raise Failure(fact, remedy=remedy, exit_code=USAGE)
+    click.confirm(f"{capitalized(fact)}. Resume it anyway?", abort=True, err=True)
 
 
 def warn_of_unfinished(client: Client, jobs: list[Job], resumed: Job) -> None:

@@ -33,7 +33,7 @@ def test_the_recovery_key_of_the_set_up_restores_the_cloud_machine(tmp_path):
 
         def restore(name="cloud", key=key, code=0):
             return cloud.run(
-                f"echo {key} | {install} {name} --restore backup", user="ann", code=code
+                f"echo {key} | {install} {name} --restore backup --no-hold", user="ann", code=code
             )
 
         assert "never overwrites" in restore(code=1)

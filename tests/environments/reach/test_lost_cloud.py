@@ -107,7 +107,7 @@ class Owner:
         self._address("add", NEW_ADDRESS)
         self._point_name_to(NEW_ADDRESS)
         new = self._machine("new", "cloud", JOBD_RECOVERY_KEY=self._key)
-        flags = ("--public", NAME, "--restore", self.laptop.home / backup)
+        flags = ("--public", NAME, "--no-hold", "--restore", self.laptop.home / backup)
         self._stack.enter_context(new.running(new.run("jobd", "install", *flags)))
         until(lambda: re.search(r"\bpc .*lost", self.jobctl("node", "list").text))
 

@@ -60,7 +60,7 @@ class Site:
         node = self.own(NodeProcess(self.folder / name, f"--name={name}", port))
         node.environment = self.cloud.environment
         if backup:
-            answer(node, "backup", "restore", backup, key=self.key)
+            answer(node, "backup", "restore", "--no-hold", backup, key=self.key)
         return node
 
     def check_adoption(self, voter):
@@ -138,7 +138,7 @@ def test_a_restore_works_after_damaged_backups_wrong_keys_and_interruptions(site
     other = site.own(public_node(site.folder / "other")).start()
 
     def refusal(source=backup, key=site.key, node=new):
-        error = answer(node, "backup", "restore", source, key=key, fails=True)
+        error = answer(node, "backup", "restore", "--no-hold", source, key=key, fails=True)
         assert not any(new.data.glob("*"))
         return error
 
@@ -159,12 +159,14 @@ def test_a_restore_works_after_damaged_backups_wrong_keys_and_interruptions(site
 
     for ending in signal.SIGINT, signal.SIGKILL:
         jobctl = Jobctl(new.data, program=SCRIPT)
-        with jobctl.start("backup", "restore", backup, stdin=subprocess.PIPE) as awaiting_key:
+        with jobctl.start(
+            "backup", "restore", "--no-hold", backup, stdin=subprocess.PIPE
+        ) as awaiting_key:
             until(lambda: any(new.data.glob("state.*")))
             awaiting_key.send_signal(ending)
             awaiting_key.wait()
     new.launch()
     assert new.exit_code() != 0 and "restore" in new.log()
 
-    answer(new, "backup", "restore", backup, key=site.key)
+    answer(new, "backup", "restore", "--no-hold", backup, key=site.key)
     site.check_adoption(new.start())

@@ -95,7 +95,7 @@ def test_a_worker_follows_its_restored_voter_for_good(jobctl, tmp_path):
         port = next(word for word in cloud._args if word.startswith("--cluster="))
         new = NodeProcess(tmp_path / "new", "--name=new", port)
         new.environment = cloud.environment
-        jobctl("--data", str(new.data), "backup", "restore", backup, code=0)
+        jobctl("--data", str(new.data), "backup", "restore", backup, "--no-hold", code=0)
         stack.callback(new.end)
         new.start()
         until(lambda: jobctl("status").code == 0)
@@ -146,7 +146,7 @@ def test_a_hold_repeats_nothing_and_refuses_a_worker_that_is_ahead(jobctl, tmp_p
         port = next(word for word in cloud._args if word.startswith("--cluster="))
         new = NodeProcess(tmp_path / "new", port)
         new.environment = cloud.environment
-        jobctl("--data", str(new.data), "backup", "restore", backup, "--hold", code=0)
+        jobctl("--data", str(new.data), "backup", "restore", backup, code=0)
         stack.callback(new.end)
         new.start()
         until(lambda: jobctl("status").code == 0)

@@ -86,7 +86,7 @@ def test_a_workers_backup_becomes_a_voter_that_the_old_login_reaches(jobctl, tmp
 
         def restore(key):
             monkeypatch.setenv("JOBD_RECOVERY_KEY", key)
-            return jobctl("--data", str(data), "backup", "restore", str(backup))
+            return jobctl("--data", str(data), "backup", "restore", "--no-hold", str(backup))
 
         assert "doesn't belong to this backup" in restore(old_key).err
         assert "incomplete or mistyped" in restore(key[:-1]).err

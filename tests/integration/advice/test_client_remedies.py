@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 import pytest
@@ -176,24 +175,12 @@ def test_mistaken_program(desk, follow):
     assert spec_of_newest(desk)["image"] == "redis:7"
 
 
-def test_newest_job_unsuccessful(desk, follow):
-    follow(line_of(scenes.newest_job_unsuccessful, desk), command())
-    assert Path("a").read_text() == "result-0"
-
-
 def test_newer_job_unfinished(desk, follow):
     def finish_and_look(reader, screen):
         desk.served.do(desk.node.run, screen.advice("jobctl logs").split()[-1])
         return command()(reader, screen)
 
     follow(line_of(scenes.newer_job_unfinished, desk), finish_and_look)
-
-
-def test_one_job_of_sweep(desk, follow):
-    def keep_the_first(reader, screen):
-        return reader.type(f"jobctl job keep {re.search(r'01[0-9a-z]{6,}', screen.text)[0]}")
-
-    follow(line_of(scenes.one_job_of_sweep, desk), command(), keep_the_first)
 
 
 def test_incomplete_comparison(desk, follow):

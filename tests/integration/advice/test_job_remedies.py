@@ -153,12 +153,6 @@ def test_unreadable_git_index(reader, follow):
     follow(line, typing("`git status`", f"rm .git && git init -q && git status && {line}"))
 
 
-def test_restore_without_hold(reader, follow):
-    backup = done(reader, "jobctl backup create ../backups 2>/dev/null").strip()
-    line = f"rm -rf ../new && jobctl --data ../new backup restore {backup} | cat"
-    follow(line, typing("--hold", line.replace(" | cat", " --hold")))
-
-
 def test_file_times_lost(reader):
     reader.write({"Makefile": "m: source\n\tcp source m", "m": "old"})
     reader.write({"source": "new"})
@@ -252,12 +246,6 @@ def test_workspace_files_missing(reader, follow):
     done(reader, f"{IN_WORKSPACE} -- rm config")
     line = f"{IN_WORKSPACE} -- cat config"
     follow(line, typing("`touch`", f"touch config && {line}"))
-
-
-def test_workspace_left_behind(reader, follow):
-    done(reader, f"{IN_WORKSPACE} -- touch model && rm -r .jobd-workspace")
-    line = f"{IN_WORKSPACE} -- test ! -e model"
-    follow(f"{line} 2>&1 | cat", command("jobctl workspace delete 0", then=line))
 
 
 def test_workspace_artifacts_lost(reader, follow):

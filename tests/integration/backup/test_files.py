@@ -30,9 +30,12 @@ def test_a_restored_node_has_its_file_sets_or_names_those_that_it_lacks(tmp_path
     shutil.rmtree(tmp_path / "data/files")
     without = made(tmp_path / "data", tmp_path / "without")
 
-    said = Jobctl(tmp_path / "lacking")("backup", "restore", without).err
+    said = Jobctl(tmp_path / "lacking")("backup", "restore", "--no-hold", without).err
     assert "the files of schedule s are missing: run `jobctl" in said
-    assert "are missing" not in Jobctl(tmp_path / "restored")("backup", "restore", whole).err
+    assert (
+        "are missing"
+        not in Jobctl(tmp_path / "restored")("backup", "restore", "--no-hold", whole).err
+    )
     with running(tmp_path / "restored") as node:
         job_id = node.call("POST", "/schedules/s/fire", {})["id"]
         assert node.ended(job_id)["state"] == "succeeded"
@@ -67,7 +70,7 @@ def test_a_damaged_chunk_is_reported_and_sending_the_files_again_repairs_it(tmp_
     path = created.text.strip()
     verified = Jobctl(tmp_path / "restored")("backup", "verify", path)
     assert (verified.code != 0, sent["set"] in verified.err) == (True, True)
-    said = Jobctl(tmp_path / "restored")("backup", "restore", path).err
+    said = Jobctl(tmp_path / "restored")("backup", "restore", "--no-hold", path).err
     assert "the files of schedule s are missing" in said
     with running(tmp_path / "restored") as node:
         job_files.upload(node, files)

@@ -20,7 +20,7 @@ def revision_of(event_id: str) -> int:
 
 
 def restored(source: Path, data: Path) -> Path:
-    Jobctl(data)("backup", "restore", source, code=0)
+    Jobctl(data)("backup", "restore", "--no-hold", source, code=0)
     return data
 
 

@@ -56,7 +56,7 @@ def test_a_restored_topic_has_its_records_and_goes_on_higher(
     source: Source, tmp_path: Path
 ) -> None:
     assert source.first != source.second, "records change no revision"
-    done = Jobctl(tmp_path / "data")("backup", "restore", source.second)
+    done = Jobctl(tmp_path / "data")("backup", "restore", "--no-hold", source.second)
     assert done.code == 0 and "lacks" not in done.err, done.err
     with running(tmp_path / "data") as node:
         assert produce(node, "orders", "new") == LEAP + 2
@@ -73,7 +73,9 @@ def test_a_killed_node_is_backed_up_and_what_it_lacks_is_named(
     path = made(data, tmp_path / "backups")
     assert list((path / "topics" / f"{source.topic_id}-001").iterdir())
     shutil.rmtree(data / "topics" / f"{source.topic_id}-001")
-    done = Jobctl(tmp_path / "data")("backup", "restore", made(data, tmp_path / "backups"))
+    done = Jobctl(tmp_path / "data")(
+        "backup", "restore", "--no-hold", made(data, tmp_path / "backups")
+    )
     assert "the topic orders lacks all records of its partition 1\n" in done.err
     with running(tmp_path / "data") as node:
         assert records(node, "orders") == {0: "first", 1: "second", 2: "third"}
@@ -123,7 +125,7 @@ def test_jobs_go_on_consuming_across_the_leap_also_where_their_records_are_lost(
     with closing(open_topic_log(tmp_path / "old")) as log:
         log.remove(f"{topic_id}-001")
     done = Jobctl(tmp_path / "data")(
-        "backup", "restore", made(tmp_path / "old", tmp_path / "backups")
+        "backup", "restore", "--no-hold", made(tmp_path / "old", tmp_path / "backups")
     )
     assert "lacks all records of its partition 1" in done.err
     ledger.touch()

@@ -300,7 +300,7 @@ def test_what_is_left_of_a_lost_quorum_goes_on_alone(tmp_path: Path) -> None:
         # a backup of before begins a third cluster, of one node that nobody else is told of
         restored = cluster.make(5, forms=False)
         (backup,) = (tmp_path / "backups").iterdir()
-        Jobctl(restored.data)("backup", "restore", backup, code=0)
+        Jobctl(restored.data)("backup", "restore", "--no-hold", backup, code=0)
         cluster.launch(5)
         assert read(restored, "kept") == "1"
         alone = restored.call("GET", "/cluster")

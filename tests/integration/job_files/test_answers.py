@@ -226,12 +226,13 @@ def test_the_library_raises_the_question_and_takes_the_answer(project, node):
     assert [path.name for path in project.remote.glob("data/*")] == ["b"]
 
 
-def test_a_folder_that_has_lost_its_mark_names_its_old_workspace(project):
+def test_a_folder_that_has_lost_its_mark_starts_no_new_workspace_unasked(project):
     project.run("echo night >model")
     old_id = project.id
     shutil.rmtree(".jobd-workspace")
-    ran = project.run("! test -e model")
-    assert old_id in ran.err and "workspace_left_behind" in ran.err
+    assert f"workspace delete {old_id} --all" in project.run("true", code=76).err
+    project.jobctl("workspace", "delete", old_id, "--all", code=0)
+    project.run("! test -e model")
 
 
 def test_on_a_terminal_such_a_folder_continues_and_deletes_nothing_unasked(project):

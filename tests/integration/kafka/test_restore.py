@@ -18,7 +18,7 @@ def test_a_consumer_reaches_the_end_of_a_restored_topic(tmp_path):
         topic = old.new_topic()
         old.put(topic, 0, 1)
         archive = made(old.node.data, tmp_path / "backups")
-    Jobctl(tmp_path / "new")("backup", "restore", archive, code=0)
+    Jobctl(tmp_path / "new")("backup", "restore", "--no-hold", archive, code=0)
     first, read = TopicPartition(topic, 0), []
     with (
         listening(tmp_path / "new") as new,

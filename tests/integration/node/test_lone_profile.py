@@ -39,7 +39,7 @@ def test_a_restored_node_inherits_the_labels_of_a_single_node(tmp_path, project)
         assert node.ended(node.submit(**job))["state"] == "succeeded"
         Jobctl(node.data, project)("backup", "create", "saved", code=0)
     (backup,) = (project / "saved").iterdir()
-    Jobctl(tmp_path / "new", project)("backup", "restore", str(backup), code=0)
+    Jobctl(tmp_path / "new", project)("backup", "restore", "--no-hold", str(backup), code=0)
     with running(tmp_path / "new") as node:
         assert node.ended(node.submit(**job))["state"] == "succeeded"
         assert len(node.call("GET", "/nodes")["items"]) == 1

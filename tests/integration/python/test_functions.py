@@ -17,7 +17,7 @@ import pytest
 
 import jobd
 from actors.core.python.map_progress import progress_of
-from actors.errors import AskTimeout, InvalidSpec, NotFound
+from actors.errors import AskTimeout, Conflict, InvalidSpec, NotFound
 from jobd.client import AsyncClient, Client
 from jobd.functions import mapping
 from tests.integration.node_process import until

@@ -35,7 +35,11 @@ class Server(NamedTuple):
         self, *arguments: object, serve: dict[str, Any] | None = None, **spec: Any
     ) -> Server:
         program = {"cmd": sys.executable, "args": ["-IS", web.__file__, *map(str, arguments)]}
-        wanted: dict[str, Any] = {"name": self.name, "type": "command", "trigger": {"serve": serve or {}}}
+        wanted: dict[str, Any] = {
+            "name": self.name,
+            "type": "command",
+            "trigger": {"serve": serve or {}},
+        }
         wanted["ignore"] = ["replaced_work"]  # a test may correct the program
         self.node.call("POST", "/jobs", wanted | ({} if "shell" in spec else program) | spec)
         return self

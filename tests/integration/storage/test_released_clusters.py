@@ -145,7 +145,7 @@ def test_its_backup_is_restored_and_waits_for_its_workers_until_they_are_removed
     workers = WORKERS[request.node.callspec.params["stopped"]]
     node = stopped.add(NodeProcess(stopped.place / "restored"))
     jobctl, (backup,) = Jobctl(node.data), stopped.backups
-    said = jobctl("backup", "restore", str(backup), code=0).both
+    said = jobctl("backup", "restore", "--no-hold", str(backup), code=0).both
     assert ("waits for the upgrade of" in said) is bool(workers)
     start(node)
     if workers:
@@ -164,7 +164,7 @@ def test_its_backup_is_restored_and_waits_for_its_workers_until_they_are_removed
 @only("0.8.0")
 def test_the_installer_prints_the_steps_and_does_not_wait_for_a_closed_gate(stopped):
     node, (backup,) = stopped.add(NodeProcess(stopped.place / "restored")), stopped.backups
-    Jobctl(node.data)("backup", "restore", backup, code=0)
+    Jobctl(node.data)("backup", "restore", "--no-hold", backup, code=0)
     systemd = SimpleNamespace(restart=node.launch, is_running=lambda: True, journal_command="")
     said = []
     assert install._start(SimpleNamespace(is_system=True), systemd, node.data, said.append) is None

@@ -27,7 +27,7 @@ def shop():
 
 
 def save(shop, name, **keys):
-    shop.call("POST", "/jobs", {"name": name, "trigger": "manual"} | REPORT | keys)
+    shop.call("PUT", f"/definitions/{name}", {"name": name, "trigger": "manual"} | REPORT | keys)
 
 
 def fire(shop, name, given, **more):

@@ -1,4 +1,4 @@
-"""`apply` and `diff` name the definitions that another clone has left behind, and prune none."""
+"""`apply` and `diff` name the definitions that another clone has left behind, and --prune fails."""
 
 from __future__ import annotations
 
@@ -40,13 +40,15 @@ def test_they_are_named_until_the_printed_line_has_deleted_them(laptop):
     laptop.write(b=None, d=None, tell=None)
     shutil.rmtree(laptop.path / "etl")
 
-    runs = [diff(laptop), laptop.apply(*PRUNE), diff(laptop), laptop.apply(*PRUNE)]
+    refused = laptop.apply(*PRUNE, code=76).err
+    runs = [diff(laptop), laptop.apply("-R"), diff(laptop), laptop.apply("-R")]
     (warning,) = {ran.err for ran in runs}
     assert warning.count("[left_by_clone]") == 1 and "server/jobs" in warning
     assert (runs[0].text, laptop.results(runs[1])) == ("", ["unchanged"])
     assert laptop.there() == everything
 
     (line,) = re.findall("`jobctl (.*?)`", warning)
+    assert line in refused
     laptop.jobctl(*shlex.split(line), code=0)
     assert laptop.there() == {"schedule/a"}
     assert diff(laptop).err == laptop.apply(*PRUNE).err == ""
@@ -61,7 +63,7 @@ def test_a_third_clone_names_them_too(laptop):
 
 def test_a_clone_may_have_the_same_path_on_another_machine(laptop, monkeypatch):
     monkeypatch.setattr("socket.gethostname", lambda: "another")
-    assert "jobctl delete schedule/b" in laptop.apply(*PRUNE, b=None).err
+    assert "jobctl delete schedule/b" in laptop.apply(*PRUNE, b=None, code=76).err
     assert "schedule/b" in laptop.there()
 
 

@@ -397,18 +397,19 @@ def test_a_cursor_in_the_future_names_the_clock_and_hides_no_failure(site):
 
 @pytest.mark.slow
 def test_apply_warns_only_about_the_names_that_its_files_lack(site, jobctl, tmp_path):
-    def apply(**specs):
+    def apply(code=0, **specs):
         for old in tmp_path.glob("*.json"):
             old.unlink()
         for name, spec in specs.items():
             (tmp_path / f"{name}.json").write_text(json.dumps(spec | {"name": name}))
-        return jobctl("apply", "-f", str(tmp_path), "--prune", "--yes", code=0).err
+        return jobctl("apply", "-f", str(tmp_path), "--prune", "--yes", code=code).err
 
     plain, job = {"jobs": {"a": JOB}}, JOB | {"trigger": AFTER_INGEST}
     followers = {"audit": job, "chart": plain | {"trigger": AFTER_INGEST}}
     assert "warning" not in apply(**followers, ingest=plain)
-    said = apply(**followers, load=plain)
-    assert "pipeline/ingest is still needed by trigger/audit, pipeline/chart;" in said
+    said = apply(76, **followers, load=plain)
+    assert "pipeline/ingest is still needed by pipeline/chart, trigger/audit" in said
+    jobctl("delete", "ingest", code=0)
     assert "there is no pipeline ingest" in apply(mail=job)
 
 
@@ -434,8 +435,8 @@ def test_a_deletion_names_what_follows_its_jobs(site, jobctl, tmp_path, how, id_
     (tmp_path / "backup.json").write_text(json.dumps(spec))
     apply()
     (tmp_path / "backup.json").unlink()
-    said = apply().err if how == "prune" else jobctl("delete", id_, code=0).err
-    assert said.count("/backup is still needed by trigger/offsite;") == 1
+    said = apply(code=76).err if how == "prune" else jobctl("delete", id_, code=0).err
+    assert said.count("/backup is still needed by trigger/offsite") == 1
     assert site.listed() == []
 
 

@@ -85,11 +85,12 @@ def test_get_and_compare_show_the_folder_the_commit_and_edits(jobctl, run, cats)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("what", ["--send . make", "-t python t.py"])
-def test_a_resume_warns_before_it_takes_the_job_of_another_folder(served, run, cats, what):
-    run("cats", f"--name train --resumable {what}")
-    unchanged, said = run("dogs", "--resume train")
-    assert f"that name was sent from {cats}" in said
-    assert "[foreign_checkpoint]" in said
+def test_a_resume_takes_the_job_of_another_folder_only_by_its_id(served, jobctl, run, cats, what):
+    first, _ = run("cats", f"--name train --resumable {what}")
+    os.chdir(cats.with_name("dogs"))
+    said = jobctl("run", "-d", "--resume", "train", code=64).err
+    assert f"that name was sent from {cats}" in said and first in said
+    unchanged, _ = run("dogs", f"--resume {first}")
     assert origin(served, unchanged)["folder"] == str(cats)
     sent, said = run("dogs", f"--resume {unchanged} --send .")
     assert "was sent from" not in said

@@ -209,7 +209,7 @@ class Desk:
                 self._enter(HERE)
                 printed = self.jobctl("get", "work", "--spec", code=0).text
                 Path("edited.yaml").write_text(printed + "description: edited\n")
-                self.jobctl("apply", "-f", "edited.yaml", code=0)
+                self.jobctl("apply", "-f", "edited.yaml", "--adopt", code=0)
             case "week":
                 self.node.clock.time_ms += 6 * starts.DAY_MS  # on the seventh, logs expire
                 for job in self.jobs:

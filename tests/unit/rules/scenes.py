@@ -182,12 +182,6 @@ def link_target_not_downloaded(desk):
     return _download(desk.leave("a", "m/b", links=[("m/link", "../a")]), "m")
 
 
-def newest_job_unsuccessful(desk):
-    desk.leave("a")
-    desk.leave("a", outcome="failed")
-    return "job download j", None
-
-
 def fragile_cluster(desk):
     desk.served.do(populate, desk.node)
     desk.jobctl("cluster", "remove", "name-n3", "name-n2", code=0)
@@ -240,32 +234,11 @@ def volumes_stay_behind(desk):
     return f"job update {job_id} --node pc", lambda client: client.update(job_id, node="pc")
 
 
-def foreign_checkpoint(desk):
-    Path("a").touch()
-    desk.fail(**RESUMABLE, files=["."])
-    Path("../other").mkdir()
-    desk.patch.chdir("../other")
-    return "run -d --resume j", None
-
-
 def newer_job_unfinished(desk):
     Path("a").touch()
     desk.fail(**RESUMABLE, files=["."])
     desk.submit(**RESUMABLE, files=["."])
     return "run -d --resume j", None
-
-
-def one_job_of_sweep(desk):
-    desk.jobctl("run", "--name", "j", "--sweep", "n=1,2", "echo", "{n}", code=0)
-    return "job keep j", None
-
-
-def several_folders(desk):
-    for folder in ("a", "b"):
-        Path(folder).mkdir()
-        Path(folder, "file").touch()
-        desk.fail(files=[{"source": folder, "target": "."}])
-    return "get j", None
 
 
 def incomplete_audit(desk):

@@ -21,7 +21,6 @@ from actors.core.notice_codes import clients, downloads, sending
 from actors.core.notice_codes.specs import REFUSALS
 from actors.errors import Unavailable
 from actors.model.codec import SCHEMA
-from jobd.cli.base.hold import wants_hold
 from jobd.client import Client
 from jobd.client.troubles import Troubles
 from jobd.functions.log_echo import LogEcho
@@ -98,10 +97,6 @@ def lacks_a_log(served):
         echo.finish()
 
 
-def restores_from_a_script(served):
-    assert not wants_hold(None)
-
-
 ROWS = {
     "all_files_ignored": Sent({"d/.gitignore": "*", "d/a": ""}, COMMAND | {"files": ["d"]}),
     "backup_lacks_results": Elsewhere(JOBCTL, "integration/job_files/test_worker_results.py"),
@@ -169,7 +164,6 @@ ROWS = {
     "link_not_created": Scene(BOTH, has_spec=True),
     "link_target_not_downloaded": Scene(BOTH, has_spec=True),
     "make_may_skip_edits": Elsewhere(JOBCTL, "integration/python/test_command_projects.py"),
-    "newest_job_unsuccessful": Scene(JOBCTL),
     "task_files_deleted": Elsewhere(BOTH, "integration/job_files/test_keeping.py"),
     # Clients and commands
     "autocommit_off": Elsewhere(PYTHON, "integration/python/test_django.py"),
@@ -178,7 +172,6 @@ ROWS = {
     "cluster_unavailable": waits_for_its_cluster,
     "damaged_files": Elsewhere(JOBCTL, "integration/backup/test_files.py"),
     "damaged_records": Elsewhere(JOBCTL, "integration/consumers/test_damage.py"),
-    "foreign_checkpoint": Scene(JOBCTL),
     "fragile_cluster": Scene(BOTH),
     "group_beyond_end": Elsewhere(PYTHON, "integration/kafka/test_groups.py"),
     "history_unavailable": Scene(BOTH),
@@ -193,15 +186,12 @@ ROWS = {
     "mistaken_program": Command("run -d redis:7", takes_ignore=True),
     "mixed_time_zone_data": Scene(JOBCTL),
     "newer_job_unfinished": Scene(JOBCTL),
-    "one_job_of_sweep": Scene(JOBCTL),
-    "several_folders": Scene(JOBCTL),
     "newer_than_backup": Elsewhere(JOBCTL, "integration/access/test_adoption.py"),
     "no_majority": Elsewhere(BOTH, "unit/cluster/test_streams_without_quorum.py"),
     "node_too_old": Elsewhere(BOTH, "environments/upgrade/test_skipping.py"),
     "other_secret_key": Elsewhere(PYTHON, "integration/python/test_deployed.py"),
     "records_removed": Elsewhere(BOTH, "integration/groups/test_consumers.py"),
     "redirected_terminal": Elsewhere(JOBCTL, "integration/tunnels/test_shells.py"),
-    "restore_without_hold": restores_from_a_script,
     "server_unavailable": Elsewhere(PYTHON, "integration/gpu/test_classes.py"),
     "still_needed": Scene(JOBCTL),
     "unencrypted_token": Scene(BOTH),

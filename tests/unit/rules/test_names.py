@@ -179,11 +179,28 @@ def check_one(desk, need, jobs, answer):
         job = next((each for each in jobs if each.has_results or each.code is None), job)
     if need == "checkpoint":
         job = next((each for each in finished if each.has_results), (finished or jobs)[0])
+    if need != "one job" and job.sweep:
+        return check_refusal(answer, job)
+    if need == "checkpoint" and job.folder == ELSEWHERE:
+        return check_refusal(answer, job)
     if need == "artifacts" and not job.has_files:
         assert answer.code != 0 or (job.code == 0 and not with_files)
         if with_files and job.code is not None:
             assert not answer.changes and with_files.id[-6:] in answer.said
-        return
+        return None
+    good = next((each for each in jobs if each.id < job.id and each.code == 0), None)
+    if need in ("artifacts", "results") and job.code and good:
+        return check_refusal(answer, job, good)
+    return check_choice(desk, jobs, job, answer)
+
+
+def check_refusal(answer, *choices):
+    """A name that is in doubt gets no guess, but the ids to choose from."""
+    assert (answer.code, answer.changes) == (64, [])
+    assert all(job.id[-6:] in answer.said for job in choices)
+
+
+def check_choice(desk, jobs, job, answer):
     assert answer.taken == job.id
     is_newest = job == desk.jobs[-1] and job.folder != ELSEWHERE and not job.sweep
     if not is_newest:
@@ -250,11 +267,10 @@ def test_a_subfolder_belongs_to_its_project(desk_for):
     assert desk.ask("job keep").taken == desk.jobs[0].id
 
 
-def test_a_name_of_several_other_folders_gets_a_warning(desk_for):
+def test_a_name_of_several_other_folders_is_refused(desk_for):
     desk = desk_for("two projects")
     os.chdir(desk.top)
-    answer = desk.ask("logs")
-    assert answer.taken == desk.jobs[1].id and "[several_folders]" in answer.said
+    check_refusal(desk.ask("logs"), *desk.jobs)
 
 
 def test_a_job_without_files_keeps_its_name_in_a_project(desk_for):
@@ -283,10 +299,12 @@ def test_a_name_that_means_its_newest_job_needs_no_word(desk_for):
     assert desk.jobctl("logs", "work", code=0).err == ""
 
 
-def test_keeping_a_failure_names_the_last_success(desk_for):
+def test_a_failure_after_a_success_needs_an_id(desk_for):
     desk = desk_for()
     desk.add(HERE)
     desk.add(HERE, code=1)
+    for line in ("job keep", "job download", "run -d --from-job {} true"):
+        check_refusal(desk.ask(line), *desk.jobs)
     assert f"jobctl job keep {desk.jobs[0].id}" in desk.ask("job keep").said
 
 
