@@ -125,7 +125,8 @@ def test_a_policy_is_checked_like_that_of_a_job() -> None:
     with pytest.raises(InvalidSpec) as raised:
         read(timeout="soon")
     assert [each.path for each in raised.value.problems] == ["$.jobs.sub.timeout"]
-    assert "max_attempts" in read(retry={"delay": "1s"}).warnings[0].message
+    with pytest.raises(InvalidSpec, match="max_attempts"):
+        read(retry={"delay": "1s"})
 
 
 def test_a_step_of_an_earlier_release_has_no_retries() -> None:
