@@ -82,6 +82,8 @@ def differences(then: Any, now: Any, path: str = "$") -> Iterator[str]:
                 yield from differences(value, [] if stays else now[key], f"{path}.{key}")
             elif key == "checkpoint" and "workspace" in then and value == {"folder": True}:
                 yield from differences(None, now.get(key), f"{path}.{key}")  # no longer implied
+            elif key == "shell" and ".spec.jobs." in path:  # an added key keeps its meaning
+                yield from differences(f"#!/bin/sh\n{value}", now.get(key), f"{path}.{key}")
             elif key != "lag_seconds":  # it grows with the clock
                 yield from differences(value, now.get(key, "nothing"), f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
@@ -196,9 +198,11 @@ def test_jobs_read_its_dataset(opened):
 
 
 @since("0.3.0")
-def test_its_cached_result_is_reused(opened):
+def test_its_cached_result_is_reused_with_the_same_shell_and_umask(opened):
+    """A script that stops at its first failure must not get the result of one that went on."""
+    as_then = {"shell": None, "cmd": "/bin/sh", "args": ["-c", CACHED["shell"]], "umask": "077"}
     node, random = opened.node, opened.answers[f"/jobs/{opened.ids['cached']}/output"]
-    job = succeeded(node, node.submit(**CACHED))
+    job = succeeded(node, node.submit(**CACHED | as_then))
     assert node.call("GET", f"/jobs/{job}/output") == random
     assert artifacts(node, job) == {"sorted": b"apple\npear\n"}
 
