@@ -33,6 +33,7 @@ from actors.core.store.view import View
 from actors.core.trigger import released
 from actors.errors import Conflict, NotFound, TooLarge
 from actors.model import keys
+from actors.model.added_keys import SCRIPT_FAILURES, own_codes
 from actors.model.codec import encode
 from actors.model.keys import Key
 from actors.model.recurrence import Recurrence
@@ -225,6 +226,7 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
         retry=wanted.retry or inherited,
         idempotent=idempotent,
         node_lost=NodeLost.default(idempotent=idempotent),
+        ignore=tuple(code for code in own_codes(parent) if code in SCRIPT_FAILURES),
     )
     if (size := len(encode(template))) > limits.SPEC_BYTES:
         raise TooLarge(

@@ -30,12 +30,15 @@ SHELL: Final = "shell"
 UMASK: Final = "umask"
 DEPENDS: Final = "depends"
 UNCLEAR_ENTRY: Final = "unclear_entry"
+# The codes for which JavaScript throws, each with a word that such code contains.
+SCRIPT_FAILURES: Final = {"ignored_locale": "toLocale", "undecoded_response": "http"}
 EARLIER_SHELL: Final = ("/bin/sh", "-c")
 EARLIER_UMASK: Final = 0o077
 
 _PROCESSES: Final = ("command", "python")
 _UMASK_KEY: Final = re.compile(r'umask"?:')
 _ENTRY: Final = re.compile(r"\b(?:run|main)\b")
+_IMPORT: Final = re.compile(r"\b(?:import|require|from)\b")
 _HAS_INTERPRETER: Final = re.compile(r"\ufeff?\s*#!")
 
 
@@ -131,8 +134,8 @@ def _new_failures(
 ) -> Iterator[str]:
     """Yield the codes of the failures that a job can have now, and didn't have earlier."""
     is_call = "function" in keys and kind == "python"
-    if kind in ("js", "javascript") and "function" not in keys and _may_mention_entry(keys):
-        yield UNCLEAR_ENTRY
+    if kind in ("js", "javascript"):
+        yield from _of_javascript(keys)
     if is_call and has_files:
         yield "discarded_changes"
     if has_schema:
@@ -147,7 +150,12 @@ def _new_failures(
         yield "unmatched_artifacts"
 
 
-def _may_mention_entry(keys: Mapping[str, Any]) -> bool:
-    """Return whether a JavaScript job's code may name `run` or `main` outside its declaration."""
+def _of_javascript(keys: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the codes that the job's code could meet. Code in another place could meet them all."""
     code = keys.get("code")
-    return not (code and isinstance(code, str)) or len(_ENTRY.findall(code)) > 1
+    is_known = bool(code) and isinstance(code, str)
+    if "function" not in keys and not (is_known and len(_ENTRY.findall(str(code))) <= 1):
+        yield UNCLEAR_ENTRY
+    for failure, word in SCRIPT_FAILURES.items():
+        if not is_known or word in str(code) or _IMPORT.search(str(code)):
+            yield failure

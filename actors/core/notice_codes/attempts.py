@@ -114,8 +114,8 @@ _JAVASCRIPT: Final = {
         "The script read an integer that a JavaScript number can't hold exactly, such as a long id."
     ),
     "ignored_locale": (
-        "JobD's engine lacks the locale or an option that the script asked for, so text is "
-        "formatted or sorted in another way than in Node.js."
+        "JobD's engine lacks a locale or an option. Formatting a date or a number then throws, "
+        "unless the job ignores this code."
     ),
     "nonstandard_call": (
         "The script relies on a call of a web API that fails or has another result in Node.js and "
@@ -123,8 +123,8 @@ _JAVASCRIPT: Final = {
     ),
     "ignored_fetch_option": "A request has an option that JobD doesn't support.",
     "undecoded_response": (
-        "A response has a compression or an encoding that JobD couldn't decode, so the script got "
-        "wrong text."
+        "JobD can't decode a response. If it isn't UTF-8, reading its `body` throws, unless the "
+        "job ignores this code."
     ),
     "broken_registration": (
         "The script registered a function that it doesn't have, so the registration's jobs fail."

@@ -67,7 +67,7 @@ FOLLOWED_ELSEWHERE = {
     "test_free_text_is_refused_in_code_unless_you_mean_it",
     "unclear_entry": "unit/javascript/test_entry.py::"
     "test_a_job_fails_if_it_leaves_unclear_whether_jobd_should_call_its_entry",
-    "undecoded_response": "unit/javascript/test_http.py::test_reading_a_binary_body_as_text_warns",
+    "undecoded_response": "unit/javascript/test_http.py::test_reading_a_binary_body_as_text_fails",
     "unencrypted_token": "integration/access/test_login.py::"
     "test_a_token_in_clear_to_another_machine_gets_one_warning",
     "unfinished_work": "integration/node/test_scripts.py::"

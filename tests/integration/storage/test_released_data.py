@@ -84,6 +84,8 @@ def differences(then: Any, now: Any, path: str = "$") -> Iterator[str]:
                 yield from differences(None, now.get(key), f"{path}.{key}")  # no longer implied
             elif key == "shell" and ".spec.jobs." in path:  # an added key keeps its meaning
                 yield from differences(f"#!/bin/sh\n{value}", now.get(key), f"{path}.{key}")
+            elif key == "ignore" and path == "$.spec":  # added codes follow the author's own
+                yield from differences(value, now[key][: len(value)], f"{path}.{key}")
             elif key != "lag_seconds":  # it grows with the clock
                 yield from differences(value, now.get(key, "nothing"), f"{path}.{key}")
     elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):

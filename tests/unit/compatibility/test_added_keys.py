@@ -30,6 +30,7 @@ __all__ = ["jobctl", "served"]
 
 BEFORE = DEFAULTS_SCHEMA - 1
 OF_COMMANDS = ("process_out_of_memory", "truncated_output", "unfinished_work")
+OF_SCRIPTS = ("ignored_locale", "undecoded_response")
 OF_CALLS = ("process_out_of_memory", "unfinished_work")
 OPTIONAL = [*OF_COMMANDS, "unmatched_artifacts"]
 JOB = {"type": "command", "cmd": "true", "artifacts": ["out"]}
@@ -87,8 +88,9 @@ CALL = {"type": "python", "backend": {"function": "f"}, "files": (FileSource(set
         (CALL, ("discarded_changes", *OF_CALLS, "umask")),
         (CALL | {"files": ()}, (*OF_CALLS, "umask")),
         (CALL | {"backend": {}}, (*OF_COMMANDS, "umask")),
-        (CALL | {"type": "js"}, ()),
-        ({"type": "js", "input_schema": {}}, ("unclear_entry", "malformed_date")),
+        (CALL | {"type": "js"}, OF_SCRIPTS),
+        ({"type": "js", "backend": {"code": "1"}}, ()),
+        ({"type": "js", "input_schema": {}}, ("unclear_entry", *OF_SCRIPTS, "malformed_date")),
         ({"type": "js", "backend": {"code": "function run() {}"}}, ()),
         ({"type": "js", "backend": {"code": "function run() {} use(run)"}}, ("unclear_entry",)),
         ({"type": "wasm"}, ("truncated_output",)),
@@ -324,6 +326,8 @@ SCRIPT = {"type": "python", "code": "def run(): pass"}
             JS | {"if": "run.id == 'a'"},
             ("empty_output", "mismatched_types", "missing_value"),
         ),
+        "a locale": (JS | {"code": "new Date().toLocaleString('de')"}, ("ignored_locale",)),
+        "a request": (JS | {"code": "jobd.http.fetch('a')"}, ("undecoded_response",)),
         "nothing new": (JS, ()),
     }
 )

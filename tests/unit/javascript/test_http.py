@@ -176,11 +176,11 @@ def test_bytes_arrive_and_leave_unchanged(server, fetch):
     assert bytes(output(server, code, fetch)) == server.seen[1].body == BINARY
 
 
-def test_reading_a_binary_body_as_text_warns(server):
+def test_reading_a_binary_body_as_text_fails(server):
     server.answers["/"] = response(200, b"a\xff")
-    result = run(server, "return (await get(url)).body", "jobd.http.fetch")
-    assert result.output == "a\ufffd"
-    assert "`bytes()` instead [undecoded_response]" in result.log
+    code = "export const run = async ({ url }) => (await jobd.http.fetch(url)).body"
+    assert "call its `bytes()` instead" in ran_online(code, url=server.url).end.error
+    assert ran_online(code, url=server.url, ignore=["undecoded_response"]).output == "a\ufffd"
     assert output(server, "return [...await (await get(url)).bytes()]", "jobd.http.fetch") == [
         *b"a\xff"
     ]

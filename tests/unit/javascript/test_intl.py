@@ -11,8 +11,8 @@ from tests.unit.javascript.scripts import ran
 SUMMER = "new Date('2024-07-04T15:05:09Z')"
 
 
-def result_of(expression):
-    result = ran(f"const run = () => {expression}")
+def result_of(expression, **given):
+    result = ran(f"const run = () => {expression}", **given)
     assert result.end.error == ""
     return result.output, result.log
 
@@ -43,8 +43,11 @@ def test_a_time_is_shown_in_its_zone(time, zone, shown):
         ("[1200].toLocaleString('de')", "1200", "ignores its locale"),
     ],
 )
-def test_a_method_warns_of_an_argument_that_it_ignores(call, value, warning):
-    output, log = result_of(f"[{call}, {call}]")
+def test_a_date_or_a_number_is_not_formatted_in_another_way_than_asked(call, value, warning):
+    error = ran(call).end.error
+    assert bool(error) == (not call.startswith(("'", "[")))
+    assert not error or (warning in error and "`ignore: [ignored_locale]`" in error)
+    output, log = result_of(f"[{call}, {call}]", ignore=["ignored_locale"])
     assert output == [value, value]
     assert log.count(warning) == 1
 

@@ -87,7 +87,7 @@ def test_a_pipeline_is_no_server() -> None:
     ("kind", "plain", "added"),
     [
         ("trigger", TriggerRecord(principal="p", created_ms=1, updated_ms=1), "serve"),
-        ("spec", JobSpec(name="s", type="js", backend={"function": "f"}), "server"),
+        ("spec", JobSpec(name="s", type="js", backend={"code": "1"}), "server"),
         ("attempt", Attempt("n", 0, "s", 1), "port"),
     ],
 )

@@ -118,7 +118,7 @@
   // Take what is known of the job, before any of its code runs.
   host.prepare = (text, hasLongInteger, facts) => {
     const known = host.fromJson(text, hasLongInteger === "true");
-    ({ function: wanted, isFire: host.loadsForFire, callsUnclearEntry: host.callsUnclearEntry, ...given } = known);
+    ({ function: wanted, isFire: host.loadsForFire, callsUnclearEntry: host.callsUnclearEntry, ignore: host.ignore, ...given } = known);
     host.startClock();
     host.job = given.job;
     host.env = given.env;

@@ -38,4 +38,9 @@
   host.note = (text) => sayOnce(`JobD: ${text}`);
   // Report a notice about the job, in the form of `actors/backends/reports/notice_lines.py`.
   host.notice = (code, text, remedy) => sayOnce(`\x1ewarning: ${text};\x1f ${remedy} [${code}]\x1e`);
+  // Throw an error of a type, unless the job ignores the code. Then report a notice.
+  host.refuse = (Type, code, text, remedy) => {
+    if (!host.ignore?.includes(code)) throw new Type(`${text}; ${remedy}; to allow this, add \`ignore: [${code}]\``);
+    host.notice(code, text, remedy);
+  };
 }

@@ -76,7 +76,7 @@
     try {
       return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
     } catch {
-      notice("undecoded_response", "a response is not UTF-8 text, so its `body` is inexact", "call its `bytes()` instead");
+      host.refuse(TypeError, "undecoded_response", "a response is not UTF-8 text, so its `body` is inexact", "call its `bytes()` instead");
       return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
     }
   };

@@ -61,8 +61,8 @@
 
   const NEEDED = { toLocaleString: "all", toLocaleDateString: "date", toLocaleTimeString: "time" };
 
-  const warnOf = (text) =>
-    host.notice("ignored_locale", text, "if the difference matters, use a library, or run Node.js as a command");
+  const REMEDY = "use a library, or run Node.js as a command";
+  const warnOf = (text) => host.notice("ignored_locale", text, `if the difference matters, ${REMEDY}`);
 
   // Only three languages have their own rules for the case of letters, all of them about the dot of i.
   const changeCase = (method, text, locales, plain) => {
@@ -86,22 +86,23 @@
 
   // Return the result of a method such as `toLocaleString`. `plain` ignores locales and options.
   const localized = (type, method, value, locales, options, plain) => {
-    const warn = (text) => warnOf(`${type}.prototype.${method} ${text}`);
+    const name = `${type}.prototype.${method}`;
+    const refuse = (text) => host.refuse(RangeError, "ignored_locale", `${name} can't follow ${text}`, REMEDY);
     if (method.endsWith("Case")) return changeCase(method, String(value), locales, plain);
     if (type === "String" || type.endsWith("Array")) {
-      warn(`ignores its locale and options${type === "String" ? ", and compares code points" : ""}`);
+      warnOf(`${name} ignores its locale and options${type === "String" ? ", and compares code points" : ""}`);
       return plain;
     }
     if (type === "Date" && Number.isNaN(+value)) return plain;
     try {
       checkLocales(locales);
     } catch (error) {
-      warn(`ignores its locale: ${error.message}`);
+      refuse(`its locale: ${error.message}`);
     }
     try {
       return textOf((type === "Date" ? dates(options, NEEDED[method]) : numbers(options)).parts(value));
     } catch (error) {
-      warn(`ignores all of its options: ${error.message}`);
+      refuse(`its options: ${error.message}`);
       return plain;
     }
   };

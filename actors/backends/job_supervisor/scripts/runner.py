@@ -315,6 +315,7 @@ def _given(launch: Launch, script: Script) -> bytes:
         "job": script.job,
         "isFire": script.is_fire,
         "callsUnclearEntry": script.calls_unclear_entry,
+        "ignore": launch.ignore,
         "context": {} if script.context is None else script.context,
     }
     if launch.input_json is not None:
