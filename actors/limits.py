@@ -1314,9 +1314,9 @@ SORTED_JOBS: Final = 10_000
 # Successful jobs that a screen of jobs reads, and likewise running, waiting and unsuccessful jobs.
 # Older jobs only count towards its last line.
 OVERVIEW_JOBS: Final = 5_000
-# Rows in a comparison of jobs. Further rows are left out, with a warning.
+# Rows in a comparison of jobs. A table leaves out further rows, and an export fails.
 COMPARED_ROWS: Final = LIST_ITEMS
-# Parameters in a comparison, and likewise results. Further columns are left out, with a warning.
+# Parameters in a comparison, and likewise results. Further columns are handled like further rows.
 COMPARED_COLUMNS: Final = 100
 # Paths of devices in a heartbeat. With more, jobs no longer wait for a device to be connected.
 REPORTED_DEVICES: Final = 256

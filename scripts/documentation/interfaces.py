@@ -231,7 +231,7 @@ OWN = (
 CODES = {
     "CHANGE_FAILED": "An upgrade, a change of settings or a restart of a node failed.",
     "USAGE": "The command line is invalid.",
-    "NOT_FOUND": "Nothing has that id or name.",
+    "NOT_FOUND": "Nothing has that id or name, or some data is gone.",
     "UNREACHABLE": "No node is reachable.",
     "SERVER_ERROR": "The node failed, or is temporarily rejecting the request.",
     "OUTPUT_LOST": "The output could not be written.",

@@ -32,6 +32,7 @@ from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ReadQuery
 from jobd.api.view_builders.comparison import (
+    RESUMED_TRAINER,
     comparison_of,
     numbers_in,
     origin_values,
@@ -42,9 +43,6 @@ from jobd.api.view_builders.metrics import metric_views
 from jobd.api.views.comparison_views import ComparedJob, Comparison
 
 _TOO_MANY: Final = f"only {limits.COMPARED_ROWS} rows were compared (COMPARED_ROWS)"
-_RESUMED_TRAINER: Final = (
-    "Trainer's train_loss covers only the last attempt of a resumed run, so rank by eval_loss"
-)
 
 ROUTES: Final = Routes()
 
@@ -131,7 +129,7 @@ async def _with_metrics(
     results |= row.results
     progress = progress_of(view, row.id, row.task or 0)
     if "train_runtime" in results and (earlier or (progress and progress.n > 1)):
-        warnings.add(_RESUMED_TRAINER)
+        warnings.add(RESUMED_TRAINER)
     return replace(row, results=results)
 
 

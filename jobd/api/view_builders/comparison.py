@@ -36,6 +36,9 @@ from jobd.api.views.notice_views import NoticeView, messages_of
 
 _SWEPT: Final = f"labels.{SWEPT}"
 _COMMAND: Final = ("cmd", "shell", "command", "args")
+RESUMED_TRAINER: Final = (
+    "Trainer's train_loss covers only the last attempt of a resumed run, so rank by eval_loss"
+)
 _TEXT_CHARS: Final = 60
 _MAIN_METRICS: Final = 3
 _PRIVATE_USE: Final = 0xE000  # Unicode assigns no characters here
@@ -92,7 +95,7 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     if any(map(_has_diverged, rows)):
         notices.append(_notice("a run whose loss ends as NaN has diverged, so it ranks last"))
     most = limits.COMPARED_COLUMNS
-    if max(len(differing), len(results)) > most:
+    if is_too_wide := max(len(differing), len(results)) > most:
         notices.append(_notice(f"only {most} parameters and {most} results fit (COMPARED_COLUMNS)"))
     differing, results = differing[:most], results[:most]
     items = [_with_columns(row, differing, results) for row in rows]
@@ -103,7 +106,10 @@ def comparison_of(rows: list[ComparedJob], sort: str, warnings: list[str]) -> Co
     marked_by = chosen if any(row.mark for row in rows) else None
     views = [NoticeView(*each) for each in notices]
     messages = messages_of(views)
-    return Comparison(items, differing, results, messages, _main(results), best, marked_by, views)
+    has_gaps = is_too_wide or any(each != RESUMED_TRAINER for each in warnings)
+    return Comparison(
+        items, differing, results, messages, _main(results), best, marked_by, views, has_gaps
+    )
 
 
 def _notice(text: str, remedy: str = "") -> Notice:

@@ -43,6 +43,7 @@ class Comparison(msgspec.Struct, frozen=True):
     unless it is from training. `best` is the `id` of the first run that is marked `best`, or null.
     If several rows have that id, it means the first one. `warnings` says if the table is
     incomplete, or why no run is marked. `notices` has the same warnings with their codes.
+    A `truncated` table lacks some rows, columns or values.
     """
 
     items: list[ComparedJob]
@@ -53,3 +54,4 @@ class Comparison(msgspec.Struct, frozen=True):
     best: str | None = None
     marked_by: str | None = None
     notices: list[NoticeView] = []
+    truncated: bool = False

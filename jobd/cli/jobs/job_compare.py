@@ -19,6 +19,7 @@ from jobd.cli.base.drawing.layout import Cell, Column, Layout
 from jobd.cli.base.drawing.values import json_text
 from jobd.cli.base.drawing.words import span, state_label
 from jobd.cli.base.ending import jobctl_line
+from jobd.cli.base.failure import Failure
 from jobd.cli.base.job_lookup import WHOLE_SWEEP, look_up, with_sweep
 from jobd.cli.base.job_text import shown_state
 from jobd.cli.base.output import (
@@ -93,6 +94,8 @@ def compare(
         _offer_other_runs(session.client, references[0], newest[0])
     for warning in shown_notices(body):
         warn(incomplete_comparison(warning))
+    if body.get("truncated") and form not in ("table", "wide"):
+        raise Failure("the comparison is incomplete")
 
 
 def _offer_other_runs(client: Client, name: str, job_id: str) -> None:

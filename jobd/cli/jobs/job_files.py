@@ -17,7 +17,7 @@ from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_lookup import DOWNLOAD, NEWEST, look_up
 from jobd.cli.base.options import cursor_option, limit_option, task_option
-from jobd.cli.base.output import note, output_option, print_items
+from jobd.cli.base.output import note, output_option, print_items, warned_codes
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.whole_lists import read_list, wants_every_item
@@ -259,6 +259,9 @@ def download(
         _check_artifacts(session.client, job_id, task)
     if is_kept and not done.files:
         _explain_empty_folder(session.client, job_id)
+    if "task_files_deleted" in warned_codes():
+        remedy = "To download a single task, add --task."
+        raise Failure("the download lacks some tasks", remedy=remedy, exit_code=NOT_FOUND)
 
 
 def _explain_empty_folder(client: Client, job_id: str) -> None:

@@ -9,6 +9,7 @@ import click
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.csv_text import print_csv
 from jobd.cli.base.drawing.layout import Column, Layout
+from jobd.cli.base.failure import Failure
 from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.options import task_option
 from jobd.cli.base.output import item_lines, note, print_lines, print_one
@@ -58,6 +59,8 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
     if body["truncated"]:
         note("jobctl: some values may be missing, because the log exceeds a METRIC_* limit")
     session.mention_task(job_id)
+    if form != "table" and (body["unreachable"] or body["truncated"]):
+        raise Failure("the exported metrics are incomplete")
 
 
 def progress_text(job: dict[str, Any]) -> str:

@@ -142,7 +142,7 @@ def test_a_dataset_says_how_many_tasks_it_lacks(node, tmp_path, fan_out):
     shell = '[ "$JOBD_TASK_INDEX" = 0 ] && echo 1 >n; false'
     made = node.submit(shell=shell, artifacts=["n"], tasks=2, **fan_out)
     node.ended(made)
-    said = Laptop(node, tmp_path)("dataset", "create", "half", "--job", made, code=0).err
+    said = Laptop(node, tmp_path)("dataset", "create", "half", "--job", made, code=66).err
     assert "lacks 1 of the tasks" in said and "[incomplete_dataset]" in said
 
 

@@ -35,7 +35,8 @@ def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
         assert re.search(line, jobctl("job", "get", model, code=0).text)
         jobctl("node", "prune", node.job(model)["node"], "--checkpoint", model, code=0)
         assert not node.job(model)["deleted"], "its folder had only a duplicate of the artifacts"
-        partial = jobctl("job", "download", small, "--to", str(tmp_path / "got"), code=0)
+        partial = jobctl("job", "download", small, "--to", str(tmp_path / "got"), code=66)
+        assert len(list((tmp_path / "got").glob("*/out"))) == 3
         assert "the files of some tasks were deleted on" in partial.err
         assert "[task_files_deleted]" in partial.err
         with Client() as client:

@@ -79,11 +79,12 @@ def test_a_value_that_combines_swept_values_gets_no_column(jobctl):
 @pytest.mark.limits("COMPARED_ROWS")
 def test_a_fan_out_has_a_row_for_each_task_up_to_a_limit(jobctl):
     jobctl("job", "create", "j", f"--tasks={limits.COMPARED_ROWS + 1}", "--", "train")
-    ran = jobctl("job", "compare", "j", "-o", "json")
+    ran = jobctl("job", "compare", "j", "-o", "json", code=70)
     tasks = [each["task"] for each in json.loads(ran.out)["items"]]
     assert tasks == list(range(limits.COMPARED_ROWS))
     assert "COMPARED_ROWS" in ran.err
     assert "[incomplete_comparison]" in ran.err
+    jobctl("job", "compare", "j", code=0)
 
 
 def test_jobs_in_the_history_are_compared_too(served, jobctl):
@@ -94,6 +95,7 @@ def test_jobs_in_the_history_are_compared_too(served, jobctl):
     assert [each[4] for each in table(jobctl, "--label", "sweep", "--sort=lr")] == ["lr", "1", "2"]
     served.node.past.is_down = True
     assert "the history is not responding" in jobctl("job", "compare", "--label", "sweep").err
+    jobctl("job", "compare", "--label", "sweep", "-o", "name", code=70)
 
 
 def test_a_single_name_gets_the_command_that_compares_its_namesakes(served, jobctl):
@@ -287,7 +289,7 @@ def test_an_interrupted_run_has_its_whole_duration_and_a_warning(served, jobctl)
     time.sleep(0.01)  # the wait in the queue doesn't count
     for job_id in (straight, resumed):
         finish(served, job_id, {"train_loss": 0, "train_runtime": 1})
-        ran = jobctl("job", "compare", job_id, "-o", "json")
+        ran = jobctl("job", "compare", job_id, "-o", "json", code=0)
         assert ("train_loss" in ran.err) == (job_id == resumed)
     first, last = served.node.state.get(keys.job(resumed)).record.last
     running_ms = last.ended_ms - first.started_ms - (last.started_ms - first.ended_ms)
@@ -301,7 +303,7 @@ def test_too_many_columns_are_cut_except_for_the_sorted_column():
     most = limits.COMPARED_COLUMNS
     found = comparison_of([row(**{f"n{i}": i for i in range(most + 1)})], f"n{most}", [])
     assert (len(found.results), found.results[0]) == (most, f"n{most}")
-    assert "COMPARED_COLUMNS" in found.warnings[0]
+    assert "COMPARED_COLUMNS" in found.warnings[0] and found.truncated
 
 
 def test_a_slow_node_causes_a_warning(served, jobctl, monkeypatch):

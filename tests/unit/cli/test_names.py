@@ -116,11 +116,12 @@ def test_without_the_history_a_name_is_never_resolved_silently(
     served.node.clock.time_ms += 1000
     forget(served, _make(served, jobctl, ended=True), kept=True)
     served.node.past.is_down = True
-    for command in (("get", "same"), ("list",), ("list", "-o", "name")):
+    for command in (("get", "same"), ("list",)):
         ran = jobctl("job", *command)
         assert (ran.code, older in ran.text) == (0, True)
         assert "the history is not responding" in ran.err
         assert "[history_unavailable]" in ran.err
+    assert not jobctl("job", "list", "-o", "name", code=70).out
     assert jobctl("job", "delete", "same").code != 0
     assert jobctl("job", "retry", "same").code != 0
     assert list(_states(served)) == [older]

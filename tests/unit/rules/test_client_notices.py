@@ -78,6 +78,7 @@ class Scene(NamedTuple):
 
     clients: tuple[str, ...]
     has_spec: bool = False  # or else it is about the command, and nothing can ignore it
+    exit_code: int = 0
 
 
 class Elsewhere(NamedTuple):
@@ -177,11 +178,11 @@ ROWS = {
     "history_unavailable": Scene(BOTH),
     "incomplete_audit": Scene(JOBCTL),
     "incomplete_comparison": Scene(BOTH),
-    "incomplete_dataset": Scene(BOTH),
+    "incomplete_dataset": Scene(BOTH, exit_code=66),
     "incomplete_log": lacks_a_log,
     "left_by_clone": Elsewhere(JOBCTL, "unit/cli/test_apply_clones.py"),
     "left_records": Scene(BOTH),
-    "log_expired": Scene(BOTH),
+    "log_expired": Scene(BOTH, exit_code=66),
     "lost_membership": Elsewhere(PYTHON, "integration/groups/test_consumers.py"),
     "mistaken_program": Command("run -d redis:7", takes_ignore=True),
     "mixed_time_zone_data": Scene(JOBCTL),
@@ -263,9 +264,10 @@ def times_shown(served, jobctl, caplog, code, client, line, call):
             call(library)
         assert all(record.notice.remedy for record in caplog.records)
         return logged_codes(caplog).count(code)
+    exit_code = getattr(ROWS[code], "exit_code", 0)
     if client == "terminal":
-        return on_terminal(jobctl, *line.split(), code=0).count(f"[{code}]")
-    said = jobctl(*line.split(), code=0).err
+        return on_terminal(jobctl, *line.split(), code=exit_code).count(f"[{code}]")
+    said = jobctl(*line.split(), code=exit_code).err
     lines = [each for each in said.splitlines() if f"[{code}]" in each]
     assert all(": warning: " in each and each.endswith("]") for each in lines)
     return len(lines)
