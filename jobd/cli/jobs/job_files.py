@@ -259,6 +259,10 @@ def download(
         _check_artifacts(session.client, job_id, task)
     if is_kept and not done.files:
         _explain_empty_folder(session.client, job_id)
+    _reject_deleted_tasks()
+
+
+def _reject_deleted_tasks() -> None:
     if "task_files_deleted" in warned_codes():
         remedy = "To download a single task, add --task."
         raise Failure("the download lacks some tasks", remedy=remedy, exit_code=NOT_FOUND)

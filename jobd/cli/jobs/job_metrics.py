@@ -59,8 +59,9 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
     if body["truncated"]:
         note("jobctl: some values may be missing, because the log exceeds a METRIC_* limit")
     session.mention_task(job_id)
-    if form != "table" and (body["unreachable"] or body["truncated"]):
-        raise Failure("the exported metrics are incomplete")
+    # `truncated` is no certain gap, because any long line that mentions a loss sets it.
+    if form != "table" and body["unreachable"]:
+        raise Failure("the exported metrics are incomplete", remedy="Try again later.")
 
 
 def progress_text(job: dict[str, Any]) -> str:

@@ -1,16 +1,8 @@
-"""An export of metrics is complete, or the command fails."""
+"""An export of metrics fails if it lacks an attempt."""
 
-import pytest
-
-from actors.core.job import Ending
 from actors.errors import NodeUnreachable
 from jobd.api.gateway.reads import Reads
 from tests.unit.http.jobs import submit
-
-
-def check_that_only_a_table_succeeds(jobctl, job_id, words):
-    for form, code in (("table", 0), ("csv", 70), ("json", 70)):
-        assert words in jobctl("job", "metrics", job_id, "-o", form, code=code).err
 
 
 def test_an_export_fails_if_an_attempts_node_is_away(served, jobctl, monkeypatch):
@@ -22,12 +14,6 @@ def test_an_export_fails_if_an_attempts_node_is_away(served, jobctl, monkeypatch
         raise NodeUnreachable("away")
 
     monkeypatch.setattr(Reads, "metrics", away)
-    check_that_only_a_table_succeeds(jobctl, job_id, "attempt 1 is missing")
-
-
-@pytest.mark.limits(METRIC_ATTEMPTS=1)
-def test_an_export_fails_if_a_limit_leaves_out_values(served, jobctl):
-    job_id = submit(served)
-    for outcome in ("preempted", "succeeded"):
-        served.do(served.node.end, served.do(served.node.start, job_id), Ending(outcome, "exit"))
-    check_that_only_a_table_succeeds(jobctl, job_id, "METRIC_* limit")
+    for form, code in (("table", 0), ("csv", 70), ("json", 70)):
+        ran = jobctl("job", "metrics", job_id, "-o", form, code=code)
+        assert "attempt 1 is missing" in ran.err
