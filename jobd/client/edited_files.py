@@ -94,7 +94,8 @@ def _source_of(copy: Copy, placed: _Placed) -> Source:
         placed[copy].name,
         build=BuildChoices(copy.dockerfile) if copy.key == "build" else None,
         is_own_package=copy.target.startswith(f"{OWN_PACKAGE}/"),
-        is_addition=bool(copy.target) and path in others,
+        # The records of 0.9.0 lack `is_whole`, which then held beside a folder around this one.
+        is_whole=placed[copy].is_whole or (bool(copy.target) and path in others),
     )
 
 

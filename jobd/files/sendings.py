@@ -43,6 +43,7 @@ class Sending(msgspec.Struct, frozen=True):
     marks: str = ""  # of the values that the project has added to the spec
     is_saved: bool = False  # it was sent with a definition
     is_large_script: bool = False  # its set replaces the job's `code`, and `path` is the module
+    is_whole: bool = False  # it has the files that Git ignores
 
     def edited_texts(self) -> set[Path]:
         """Return those of the `texts` that have changed."""
@@ -108,7 +109,7 @@ def _sendings_of(
             yield _sending(copy, modules[0], texts=_texts(modules), is_large_script=True)
         elif copy not in inherited and (source := _source_of(copy, sources)):
             of_project = _project_keys(own, whole, start, source.path)
-            yield _sending(copy, source.path, name=source.name, **of_project)
+            yield _sending(copy, source.path, name=source.name, is_whole=source.is_whole, **of_project)
 
 
 def _sending(copy: Copy, path: Path, **more: Any) -> Sending:

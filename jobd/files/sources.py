@@ -29,7 +29,7 @@ from actors.model.notice import Notice
 from jobd.files.cache_files import is_news
 from jobd.files.choosing.build_context import BuildChoices, select_context
 from jobd.files.choosing.ignore import IGNORED, JOBDIGNORE, is_never_needed
-from jobd.files.choosing.selection import Selection, select_folder, select_modules
+from jobd.files.choosing.selection import Selection, is_sent_whole, select_folder, select_modules
 from jobd.files.digest_cache import DigestFile
 from jobd.files.downloads.sent_sets import remember
 from jobd.files.large_script import with_modules_sent
@@ -66,8 +66,8 @@ class Source(NamedTuple):
     has_modules: bool = False  # a JavaScript job gets it
     is_own_package: bool = False  # it goes with a function unasked, so its data stays behind
     is_addition: bool = False  # the job also gets a folder around it
+    is_whole: bool = False  # it brings the files that Git ignores
     additions: tuple[str, ...] = ()  # its paths that the job gets from other sources
-    has_rest: bool = False  # its workspace has further files of it, or gets them separately
     outputs: Outputs = Outputs()
     has_only_folders: bool = False  # those of its `outputs`
     is_bookkeeping: bool = False  # the job never sees it
@@ -140,6 +140,7 @@ def with_sets(
             has_modules=job.get("type") == "js",
             is_own_package=folder.startswith(f"{OWN_PACKAGE}/"),
             is_addition=_is_addition(job, source.path, folder, start),
+            is_whole=is_sent_whole(source.path, folder, start),
             additions=_additions(job, source.path, folder, start),
             outputs=_outputs(job, source, folder, earlier),
         )
@@ -339,10 +340,7 @@ def select(source: Source) -> Selection:
         return select_context(source.path, source.build)
     if source.is_own_package:
         return select_modules(source.path)
-    selection = select_folder(source.path, is_addition=source.is_addition)
-    if source.additions or source.has_rest:
-        selection = selection.as_part()
-    return with_linked_files(source.path, selection)
+    return with_linked_files(source.path, select_folder(source.path, is_whole=source.is_whole))
 
 
 def _notices(

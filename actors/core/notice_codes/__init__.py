@@ -33,6 +33,7 @@ CODES: Final = frozenset(code for section in SECTIONS.values() for code in secti
 RETIRED: Final[frozenset[str]] = frozenset(
     {
         "abandoned_children",
+        "all_files_ignored",
         "ambiguous_filter",
         "database_copied",
         "discarded_deploy",

@@ -5,9 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 CODES: Final[dict[str, str]] = {
-    "all_files_ignored": (
-        "Every file of a folder that you named is ignored, so the job gets an empty folder."
-    ),
     "builds_not_locked": (
         "The job gets the versions in your lock file, but not necessarily the same builds."
     ),

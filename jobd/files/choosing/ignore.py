@@ -59,7 +59,8 @@ _LIKELY_CREDENTIALS: Final = re.compile(
 _LOGIN_FILES: Final = re.compile(r".+\.env|rclone\.conf|kaggle\.json|\.pgpass|\.s3cfg", re.I)
 _ANY_NAME: Final = "\1" * 8  # only wildcards match it
 
-# Which patterns of the folders above apply. `specific` omits those for all contents, as `data/*`.
+# Which patterns of the folders above apply. `specific` omits those for all contents, as `data/*`,
+# and `none` also omits the other patterns of Git.
 Above = Literal["all", "specific", "none"]
 
 
@@ -135,6 +136,12 @@ class IgnoreRules:
         if outer := self._left_out[parent]:
             return outer
         return path if self.reason_to_leave_out(path, is_folder) else ""
+
+    def is_in_inner_repository(self, path: str) -> bool:
+        """Return whether a path belongs to another repository than the folder does."""
+        parent = "/".join((*self._names, path)).rpartition("/")[0]
+        own = self._rules_in("/".join(self._names))
+        return self._rules_in(parent).repository is not own.repository
 
     def hides_credentials(self, path: str, is_folder: bool) -> bool:
         """Return whether Git ignores a path whose name suggests credentials. This is a guess."""
@@ -265,12 +272,12 @@ def _without_outer_patterns(rules: _Rules, folders: list[str], above: Above) -> 
     """Return the rules for the last of these nested folders, without some from the others."""
     whole = [*folders, f"{folders[-1]}/{_ANY_NAME}"]
 
-    def lifted(files: list[IgnoreFile]) -> list[IgnoreFile]:
+    def lifted(files: list[IgnoreFile], keeps_specific: bool) -> list[IgnoreFile]:
         own = [file for file in files if file.start > len(folders[-1])]
-        outer = files[len(own) :] if above == "specific" else []
+        outer = files[len(own) :] if keeps_specific else []
         return own + [file.without_exclusions_of(whole) for file in outer]
 
-    of_jobd, of_git = lifted(rules.of_jobd), lifted(rules.of_git)
+    of_jobd, of_git = lifted(rules.of_jobd, True), lifted(rules.of_git, above == "specific")
     return rules._replace(of_jobd=of_jobd, of_git=of_git, is_ignored=False, is_overridden=True)
 
 

@@ -6,18 +6,21 @@ import itertools
 import os
 import re
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from functools import cache, partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
 from actors.core.files.listing import check_size
 from actors.core.files.nesting import is_inside
+from actors.core.python.variables import OUTER_PROJECTS, OWN_PACKAGE
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
 from actors.model.notice import Notice
 from jobd.files.choosing.ignore import (
+    CREDENTIALS,
     ENVIRONMENT,
     GITIGNORE,
     IGNORED,
@@ -26,9 +29,9 @@ from jobd.files.choosing.ignore import (
     IgnoreRules,
     is_never_needed,
 )
+from jobd.files.choosing.repository import is_repository
 
 _NAMED: Final = 3  # of the largest folders, in an error
-_ALL_IGNORED: Final = "all_files_ignored"
 # The files that keep an otherwise ignored folder in Git.
 _PLACEHOLDER: Final = re.compile(r"\.gitignore|\.(git)?keep")
 _PLACEHOLDER_OR_README: Final = re.compile(rf"{_PLACEHOLDER.pattern}|(?i:readme(\.\w+)?)")
@@ -51,23 +54,32 @@ class Selection(NamedTuple):
                 left_out[reason] = missing
         return self._replace(left_out=left_out)
 
-    def as_part(self) -> Selection:
-        """Stop reporting a folder as empty, because the job gets other files of it."""
-        return self._replace(notices=[each for each in self.notices if each.code != _ALL_IGNORED])
-
 
 def is_placeholder(path: str) -> bool:
     """Return whether a file may only be there to keep its folder in Git, or to explain it."""
     return bool(_PLACEHOLDER_OR_README.fullmatch(path.rpartition("/")[2]))
 
 
-def select_folder(folder: Path, *, is_addition: bool = False) -> Selection:
+def is_sent_whole(folder: Path, place: str, start: Path) -> bool:
+    """Return whether Git's rules leave out nothing of a folder that a job gets at `place`.
+
+    They still apply to a project: the folder in which you work, a folder around that one, a folder
+    that becomes the job's own, and the code that JobD adds.
+    """
+    if place.partition("/")[0] in (OWN_PACKAGE, OUTER_PROJECTS) or not place:
+        return False
+    return not any(Path(os.path.realpath(here)).is_relative_to(folder) for here in (start, "."))
+
+
+def select_folder(folder: Path, *, is_whole: bool = False) -> Selection:
     """Return the contents of a folder without the ignored paths. Raises InvalidInput, TooLarge.
 
-    A folder `is_addition` if one around it is sent too, so it was named for its ignored files.
+    With `is_whole`, the files that only Git ignores are included, unless the folder is the top of a
+    repository.
     """
     check_not_home(folder)
-    found, left_out, _ = selection = _select_named(folder, is_addition)
+    select = _select_whole if is_whole and not is_repository(folder) else _select_project
+    found, left_out, _ = selection = select(folder)
     if environments := sorted(left_out.get(ENVIRONMENT, ())):
         raise InvalidInput(
             f"{folder} contains installed packages, which are large and rarely work on another "
@@ -119,34 +131,43 @@ def select_modules(package: Path) -> Selection:
     return Selection(found, {"a link, or not readable": unusable} if unusable else {}, [])
 
 
-def _select_named(folder: Path, is_addition: bool) -> Selection:
-    """Select a folder, which the rules above it must not leave empty. Raises InvalidInput."""
-    usual = _select(folder, "all")
+def _select_whole(folder: Path) -> Selection:
+    """Select a folder with the files that Git ignores, apart from credentials and environments."""
+    usual, lifted = IgnoreRules(folder), cache(partial(IgnoreRules, folder, "none"))
+
+    def reason_for(path: str, is_a_folder: bool) -> str:
+        if (reason := usual.reason_to_leave_out(path, is_a_folder)) != IGNORED:
+            return reason
+        asks_git = usual.is_in_inner_repository(path)
+        if reason := lifted().reason_to_leave_out(path, is_a_folder, asks_git=asks_git):
+            return IGNORED if reason == ENVIRONMENT else reason
+        return CREDENTIALS if usual.hides_credentials(path, is_a_folder) else ""
+
+    return _select(folder, usual, reason_for)
+
+
+def _select_project(folder: Path) -> Selection:
+    """Select a folder as Git lists it, unless the rules above it would leave it empty."""
+
+    def select(above: Above) -> Selection:
+        rules = IgnoreRules(folder, above)
+        return _select(folder, rules, rules.reason_to_leave_out)
+
+    usual = select("all")
     if all(map(is_never_needed, usual.left_out.get(IGNORED, ()))):
         return usual
-    if is_addition:
-        whole = _select(folder, "none")
-        if len(whole.found) > len(usual.found) and ENVIRONMENT not in whole.left_out:
-            return whole
     if _has_more_than(_PLACEHOLDER_OR_README, usual):
         return usual
-    if _has_more_than(_PLACEHOLDER_OR_README, whole := _select(folder, "specific")):
-        return whole
-    if _has_more_than(_PLACEHOLDER, usual):
-        return usual
-    if _has_more_than(_PLACEHOLDER, whole := _select(folder, "none")):
-        return whole
-    remedy = f"To send its files, add the line `!*` to {folder / JOBDIGNORE}"
-    usual.notices.append(Notice(_ALL_IGNORED, f"the contents of {folder} are ignored", remedy))
-    return usual
+    if _has_more_than(_PLACEHOLDER_OR_README, wider := select("specific")):
+        return wider
+    return usual if _has_more_than(_PLACEHOLDER, usual) else select("none")
 
 
-def _select(folder: Path, above: Above) -> Selection:
-    rules = IgnoreRules(folder, above)
+def _select(folder: Path, rules: IgnoreRules, reason_for: Callable[[str, bool], str]) -> Selection:
     left_out: dict[str, list[str]] = {}
 
     def keep(path: str, is_a_folder: bool) -> bool:
-        reason = rules.reason_to_leave_out(path, is_a_folder)
+        reason = reason_for(path, is_a_folder)
         if reason == ENVIRONMENT and not _has_files_to_send(folder, path, rules):
             reason = IGNORED
         if reason:

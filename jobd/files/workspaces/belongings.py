@@ -18,7 +18,7 @@ class NamedPath(msgspec.Struct, frozen=True, omit_defaults=True):
     """A file or folder that you have sent by its name, or a sent folder that Git now ignores."""
 
     source: bytes = b""  # its real path, unless that is its place in the project's folder
-    is_whole: bool = True  # patterns from outside, such as `*.pt`, leave out none of its files
+    is_whole: bool = True  # Git's patterns, such as `*.pt`, leave out none of its files
     fingerprint: str = ""  # of its files, when they were last sent
     contents: str = ""  # identifies those files without their times and modes, for credentials
     key: str = ""  # the fingerprint and all else from which `set` follows

@@ -21,7 +21,7 @@ from actors.core.files.nesting import innermost, is_inside
 from actors.folders.packing import Found, is_folder, pack, walk
 from actors.folders.resuming import status_of
 from jobd.files.choosing.ignore import CREDENTIALS, IgnoreRules, is_in_credentials
-from jobd.files.choosing.selection import select_folder
+from jobd.files.choosing.selection import is_sent_whole, select_folder
 from jobd.files.downloads.receipt import contents_of
 from jobd.files.workspaces.belongings import NamedPath
 from jobd.files.workspaces.listing import Absences, Fingerprint, fingerprint_of
@@ -55,7 +55,8 @@ class ProjectPaths:
         for place, path in self.named.items():
             is_own = os.path.realpath(self.folder / place) == str(path)
             source = b"" if is_own else os.fsencode(path)
-            known[place] = replace(known.get(place, NamedPath()), source=source, is_whole=is_own)
+            is_whole = is_sent_whole(path, place, self.folder)
+            known[place] = replace(known.get(place, NamedPath()), source=source, is_whole=is_whole)
 
     def place_of(self, path: str) -> Path:
         """Return where a path of the workspace is on this machine."""
@@ -165,7 +166,7 @@ class ProjectPaths:
             return list(walk(source, place))
         named = self.belongings.named[place]
         if named.is_whole or named.source:
-            found = select_folder(source, is_addition=named.is_whole).found
+            found = select_folder(source, is_whole=named.is_whole).found
         else:
             rules = IgnoreRules(self.folder / place, top=self.folder)
             found = list(walk(source, keep=lambda *entry: not rules.reason_to_leave_out(*entry)))

@@ -155,11 +155,6 @@ class _Sent:
     def send(self, source: Source) -> str:
         unsent = self._unsent if source.build is None else self._omitted_from_build(source.path)
         source = _without(source, self._project.folder, unsent)
-        if source.path == self._project.folder:
-            belongings = self._project.belongings
-            source = source._replace(
-                has_rest=bool(belongings.named or belongings.ignored or unsent)
-            )
         place = self._places.get(source.path)
         if place is None or source.build is not None:
             digest = self._send(source)

@@ -85,11 +85,6 @@ def test_files_not_sent(reader, follow):
     assert "sent\n" in done(reader, "jobctl start unsent --follow")
 
 
-def test_all_files_ignored(reader, follow):
-    reader.write({"d/.gitignore": "*", "d/a": ""})
-    follow("jobctl run --send d -- test -e d/a", setting("!*", "d/.jobdignore"))
-
-
 def test_missing_output_folder(reader, follow):
     reader.write({".gitignore": "out", "out/a/old": "", "a.sh": "echo new >out/a/w"})
     follow("jobctl run --send . --get out -- sh a.sh", flags("--get"))

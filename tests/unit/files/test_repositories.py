@@ -267,16 +267,41 @@ def test_a_folder_that_rules_above_it_would_leave_empty_is_sent_without_credenti
     assert sent(top / "data") == ["d/a.csv"]
 
 
-def test_a_folder_that_is_named_besides_its_project_brings_its_ignored_files(top):
-    write(top, {".gitignore": "*.bin\n*.json", "exp/a.bin": "", "b.bin": ""})
-    assert landed({"files": ["exp"]}, top) == ["exp/train.py"]
-    assert {*landed({"files": [".", "exp"]}, top)} == {".gitignore", "exp/a.bin", "exp/train.py"}
+@pytest.mark.parametrize("rules", [".gitignore", "photos/.gitignore"])
+@pytest.mark.parametrize("others", [[], ["."]])
+def test_a_named_folder_brings_its_ignored_files(top, rules, others):
+    private = [".env", "creds.json", "prod.env", "venv/pyvenv.cfg", "node_modules/a.js", "a.raw"]
+    write(top / "photos", dict.fromkeys(["a.png", "b.jpg", "old/c.jpg", *private], ""))
+    write(top, {rules: ".*\n*.jpg\n*.json\n*.env\nvenv\nnode_modules", ".jobdignore": "*.raw"})
+    arrived = {*landed({"files": [*others, "photos"]}, top)} - {rules}
+    assert {path for path in arrived if path.startswith("photos/")} == {
+        *("photos/a.png", "photos/b.jpg", "photos/old/c.jpg")
+    }
 
 
-def test_a_folder_that_its_own_rules_leave_empty_is_sent_with_a_warning(top):
-    write(top, {".gitignore": "*.csv", "out/.gitignore": "*", "out/a.csv": ""})
-    (warning,) = select_folder(top / "out").notices
-    assert warning.remedy.endswith(f"`!*` to {top}/out/.jobdignore")
+def test_a_named_folder_that_its_own_rules_leave_empty_is_sent(top):
+    write(top, {"out/.gitignore": "*", "out/a.csv": ""})
+    assert landed({"files": ["out"]}, top) == ["out/.gitignore", "out/a.csv"]
+
+
+def test_a_repository_that_is_named_or_lies_in_a_named_folder_keeps_its_rules(top):
+    write(top, {".gitignore": "*.json"})
+    repository(top / "vendor/lib", {".gitignore": "*.o", "a.o": "", "a.c": ""})
+    assert landed({"files": ["vendor"]}, top) == ["vendor/lib/.gitignore", "vendor/lib/a.c"]
+    write(top, {".jobdignore": ".jobdignore\nvendor"})
+    assert landed({"files": ["top"]}, top.parent) == ["top/.gitignore", "top/exp/train.py"]
+
+
+@pytest.mark.parametrize("folder", ["top/exp", "without-git"])
+def test_the_folder_in_which_you_work_keeps_its_rules(top, folder):
+    here = top.parent / folder
+    write(here, {".gitignore": "*.bin", "a.bin": "", "specs/job.yaml": ""})
+    for source, target, start in [
+        *((".", None, here), (".", "app", here), (str(here), None, here)),
+        *(("..", "app", here / "specs"), (folder, ".", top.parent)),
+    ]:
+        arrived = landed({"files": [{"source": source, "target": target}]}, start)
+        assert {"a.bin", "job.yaml"} & {Path(path).name for path in arrived} == {"job.yaml"}
 
 
 @pytest.mark.parametrize("rule", ["!data/**", "!*", "!*.*", "!data/*.json\n!*.csv\n!.*"])

@@ -99,7 +99,6 @@ def lacks_a_log(served):
 
 
 ROWS = {
-    "all_files_ignored": Sent({"d/.gitignore": "*", "d/a": ""}, COMMAND | {"files": ["d"]}),
     "backup_lacks_results": Elsewhere(JOBCTL, "integration/job_files/test_worker_results.py"),
     "builds_not_locked": Scene(BOTH, has_spec=True),
     "bundler_warning": Sent(
