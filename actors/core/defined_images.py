@@ -11,6 +11,7 @@ from actors.core.dag.trigger import defaults_of
 from actors.core.spec.job_types.build import BUILD
 from actors.core.spec.problems import Problems
 from actors.core.store.view import View, walk
+from actors.core.text.image_names import short_name
 from actors.model import keys
 from actors.model.build import BuildKeys
 
@@ -25,6 +26,12 @@ def images_by_definition(view: View) -> Iterator[set[str]]:
         if (plan := plan_of(view, pipeline.record.definition)) is not None:
             defaults = defaults_of(plan.spec)
             yield {_image_of(node.spec.job, defaults) for node in plan.graph.nodes.values()} - {""}
+
+
+def is_defined(view: View, image: str) -> bool:
+    """Return whether any definition names an image."""
+    name = short_name(image)
+    return any(name in map(short_name, images) for images in images_by_definition(view))
 
 
 def _image_of(step: Mapping[str, Any], defaults: Mapping[str, Any]) -> str:

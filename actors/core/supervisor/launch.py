@@ -106,6 +106,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     definition: int | None = None  # the revision of the job's definition, unless it ran by hand
     login_secret: str = ""  # the name of the secret behind `login`
     has_pull: bool = True  # the job chose `pull`, so a pool's default doesn't count
+    wants_newest: bool = False  # it pulls `latest` if the registry has a newer image
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core import job
+from actors.core.defined_images import is_defined
 from actors.core.gpu.cards import cuda_indexes
 from actors.core.health.unattended import definition_revision
 from actors.core.job.attempt.launch import launch, with_calls
@@ -19,11 +20,13 @@ from actors.core.schedule.moment import nominal_time
 from actors.core.security.job_token import job_token
 from actors.core.spec.job_types import JobType
 from actors.core.store.view import View
-from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.launch import Container, Launch
+from actors.core.text.image_names import is_latest
 from actors.execution.attempt.slot_attempt import SlotAttempt
 from actors.execution.inputs.working_directories import WorkingDirectories
 from actors.model import keys
 from actors.model.gpu import Card
+from actors.model.job import Job
 
 
 class LaunchBuilder:
@@ -76,7 +79,7 @@ class LaunchBuilder:
         )
         if entry is not None and entry.record.timeout_ms:
             made = replace(made, timeout_ms=entry.record.timeout_ms)
-        made = self._with_submission(made, job_id, now_ms)
+        made = self._with_submission(made, attempt, now_ms)
         if self._job_types[spec.type].has_token:
             token = job_token(self._view, key, is_isolated=bool(made.isolation))
             made = replace(made, token=token)
@@ -94,8 +97,9 @@ class LaunchBuilder:
             made = attempt.batch.given_to(made)
         return made
 
-    def _with_submission(self, made: Launch, job_id: str, now_ms: int) -> Launch:
+    def _with_submission(self, made: Launch, attempt: SlotAttempt, now_ms: int) -> Launch:
         """Tell a container when and how its job was submitted, for its tag and its build."""
+        job_id = attempt.job_id
         if made.container is None or (entry := self._view.get(keys.job(job_id))) is None:
             return made
         if (build := made.container.build) is not None:
@@ -107,8 +111,18 @@ class LaunchBuilder:
             build=build,
             waited_ms=max(now_ms - entry.record.submitted_ms, 0),
             definition=definition_revision(self._view, job_id, entry.record),
+            wants_newest=self._wants_newest(made.container, entry.record, attempt),
         )
         return replace(made, container=container)
+
+    def _wants_newest(self, container: Container, record: Job, attempt: SlotAttempt) -> bool:
+        """Only new work that you start by hand updates `latest`, unless saved work shares it."""
+        is_new = attempt.n == 1 and not record.resumes
+        is_by_hand = record.cause is None and not record.run
+        is_open = not (container.has_pull or container.build or attempt.spec.placement.pool)
+        if not (is_new and is_by_hand and is_open and is_latest(container.image)):
+            return False
+        return not is_defined(self._view, container.image)
 
     def _open_if_stored(self, name: str) -> str:
         """Open a secret. One that has been deleted doesn't fail an attempt that is running."""

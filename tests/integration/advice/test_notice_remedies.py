@@ -50,7 +50,7 @@ FOLLOWED_ELSEWHERE = {
     "other_secret_key": "integration/python/test_deployed.py::"
     "test_a_django_site_needs_only_a_narrow_token",
     "outdated_image": "integration/containers/test_image_tags.py::"
-    "test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it",
+    "test_with_pull_missing_a_newer_latest_only_gets_a_warning",
     "private_files_left_out": "unit/rules/test_client_notices.py::"
     "test_an_ordinary_sending_states_its_facts_without_a_warning",
     "ray_driver_holds_gpu": "environments/ray/test_twins.py::"

@@ -58,7 +58,9 @@ for _engine in ("podman", "containerd"):
     GAPS[_engine] |= dict.fromkeys(
         (
             "test_a_tag_that_moves_to_an_older_image_is_noticed",
-            "test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it",
+            "test_a_job_that_you_start_by_hand_pulls_a_newer_latest",
+            "test_the_image_of_saved_work_is_pulled_for_no_job",
+            "test_with_pull_missing_a_newer_latest_only_gets_a_warning",
             "test_a_silent_registry_fails_no_job_and_a_schedule_asks_only_once",
         ),
         "can't ask a registry without pulling, and doesn't say when it has tagged an image",

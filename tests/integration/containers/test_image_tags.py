@@ -94,9 +94,27 @@ def test_a_digest_keeps_the_code_of_a_queued_job(engine, node, outdated):
     assert (lines(node, job), job["warning"]) == (["1"], None)
 
 
-def test_a_newer_latest_gets_a_warning_and_only_pull_always_fetches_it(node, outdated):
-    for image in (APP, f"{APP}:latest"):
+@pytest.mark.parametrize("image", [APP, f"{APP}:latest"])
+def test_a_job_that_you_start_by_hand_pulls_a_newer_latest(node, outdated, image):
+    for _ in range(2):
         job = ended(node, **PULLED | {"image": image})
+        assert (lines(node, job), job["warning"]) == (["2"], None)
+
+
+def test_the_image_of_saved_work_is_pulled_for_no_job(node, outdated, jobctl):
+    node.call("POST", "/jobs", {"name": "db", "type": "container", "trigger": "manual", **PULLED})
+    try:
+        job = ended(node, **PULLED | {"image": f"{APP}:latest"})
+        assert lines(node, job) == ["1"]
+        assert "`pull: always`" in job["warning"]
+        assert jobctl("start", "db", "--follow", code=0).text == "1\n"
+    finally:
+        jobctl("delete", "db", code=0)
+
+
+def test_with_pull_missing_a_newer_latest_only_gets_a_warning(node, outdated):
+    for image in (APP, f"{APP}:latest"):
+        job = ended(node, **PULLED | {"image": image}, pull="missing")
         assert lines(node, job) == ["1"]
         assert "`pull: always`" in job["warning"]
     assert ended(node, **PULLED, pull="never")["warning"] is None

@@ -113,7 +113,13 @@ class Images:
         if before is not None and container.pull != "always":
             self.use(before.id)
             is_pulled = self._given_name(before) == short_name(container.image)
-            return before, self._tags.warning(container, before, log.note, is_pulled=is_pulled)
+            finding = self._tags.check(container, before, log.note, is_pulled=is_pulled)
+            if finding.should_pull:
+                try:
+                    return self.pull(container, log, is_given_up)
+                except CannotStartError as error:
+                    log.note(f"using this node's copy of {container.image}: {error.cause}")
+            return before, finding.warning
         if container.pull == "never":
             raise CannotStartError(
                 f"the image {container.image} is not on this node; pull it there, or leave out"

@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -47,6 +47,13 @@ from actors.model.notice import Notice
 _SHORT_ID_DIGITS: Final = 12
 
 
+class Finding(NamedTuple):
+    """The warning for a job that runs the node's copy, and whether to try a pull instead."""
+
+    warning: Notice | None = None
+    should_pull: bool = False
+
+
 class Tags:
     """The tags that the jobs of one data directory have used."""
 
@@ -63,38 +70,36 @@ class Tags:
             return before is None and is_other_image(record, image.id)
         return False
 
-    def warning(
+    def check(
         self, container: Container, image: Image, note: Callable[[str], None], *, is_pulled: bool
-    ) -> Notice | None:
-        """Return the warning for an image that the node already had, if it needs one."""
+    ) -> Finding:
+        """Judge an image that the node already had."""
         name, submitted_ms = container.image, _now_ms() - container.waited_ms
         if "@" in name or _is_id_of(image, name):
-            return None  # a digest or an id can't move
+            return Finding()  # a digest or an id can't move
         with suppress(OSError, EngineAwayError), self._locked(name) as file:
-            record = seen(_read(file), image.id, _now_ms())
+            before = _read(file)
+            record = seen(before, image.id, _now_ms())
             is_jobds = is_pulled or record.is_pulled
             follows_registry = is_jobds and is_latest(name) and container.pull != "never"
             if follows_registry and should_ask(
                 record, container.definition, submitted_ms, _now_ms()
             ):
                 record = self._after_asking(record, container, note)
+            is_outdated = follows_registry and record.registry_digest not in ("", *image.digests)
+            # A sweep or a fan-out that has begun with this copy keeps it.
+            if is_outdated and container.wants_newest and before.last_seen_ms < submitted_ms:
+                _write(file, replace(record, last_seen_ms=before.last_seen_ms))
+                return Finding(_outdated(name), should_pull=True)
             _write(file, used_by(record, container.definition))
             if is_deprived(record, container.definition):
-                return replaced_by_pull(name)
-            if self._has_moved(record, name, image, submitted_ms):
-                return Notice(
-                    "moved_tag",
-                    f"the image {name} was built, pulled or tagged after the job was submitted, so "
-                    "it may have other code",
-                    "a job keeps its code if you use `build` or a digest",
-                )
-            if follows_registry and record.registry_digest not in ("", *image.digests):
-                return Notice(
-                    "outdated_image",
-                    f"the registry has a newer {name} than the copy that this job uses",
-                    "to get it, set `pull: always`, or add `--pull always` to `jobctl run`",
-                )
-        return None
+                return Finding(replaced_by_pull(name))
+            is_wanted = container.wants_newest and record.is_pulled
+            if not is_wanted and self._has_moved(record, name, image, submitted_ms):
+                return Finding(_moved(name))
+            if is_outdated:
+                return Finding(_outdated(name))
+        return Finding()
 
     def _after_asking(
         self, record: TagRecord, container: Container, note: Callable[[str], None]
@@ -134,6 +139,23 @@ class Tags:
 
     def _file(self, name: str) -> Path:
         return self._directory / hashlib.sha256(short_name(name).encode()).hexdigest()
+
+
+def _moved(name: str) -> Notice:
+    return Notice(
+        "moved_tag",
+        f"the image {name} was built, pulled or tagged after the job was submitted, so it may have "
+        "other code",
+        "a job keeps its code if you use `build` or a digest",
+    )
+
+
+def _outdated(name: str) -> Notice:
+    return Notice(
+        "outdated_image",
+        f"the registry has a newer {name} than the copy that this job uses",
+        "to get it, set `pull: always`, or add `--pull always` to `jobctl run`",
+    )
 
 
 def replaced_by_pull(name: str) -> Notice:
