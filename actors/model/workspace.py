@@ -30,3 +30,4 @@ class Workspace(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     size_bytes: int = 0  # after the latest attempt
     deleting: tuple[str, ...] | None = None  # once deleted: the nodes that may still have a copy
     removed_node: str = ""  # the name of a removed `node`, only for people
+    earlier_run: str = ""  # the last job that may have started there before the latest claim

@@ -267,10 +267,8 @@ class FolderUpdate:
         before, visit = self._before, self._visit
         if before.job_id == self._sending.job_id:  # of its earlier attempts
             yield from before.notices
-        if visit is not None:
-            yield from visit.notices
-            if before.path not in ("", visit.path):
-                yield moved_notice(before.path, visit.path)
+        if visit is not None and before.path not in ("", visit.path):
+            yield moved_notice(before.path, visit.path)
         yield from self._updater.notices(self._seen)
         if newly_missing := set(self._missing).difference(before.missing):
             yield missing_notice(sorted(newly_missing))

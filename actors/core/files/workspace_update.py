@@ -16,7 +16,6 @@ from actors.core.files.listing import FileEntry, Read, check_path, digest_of
 from actors.core.files.nesting import is_inside
 from actors.errors import InvalidInput
 from actors.model.job_files import FileSource
-from actors.model.notice import Notice
 from actors.model.workspace_files import AskedFile, There
 
 LOCAL_STATE: Final = ".jobd-workspace"  # the folder on the user's machine, which is never sent
@@ -69,7 +68,6 @@ class Visit(NamedTuple):
 
     path: str
     is_isolated: bool
-    notices: tuple[Notice, ...] = ()
     copies: Collection[str] = ()  # another job's artifacts; they count as written
 
 

@@ -66,6 +66,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "unrestored_definitions",
         "unused_url_part",
         "useless_cache",
+        "workspace_artifacts_lost",
         "workspace_keeps_download",
         "workspace_keeps_files",
         "workspace_lacks_files",

@@ -8,10 +8,6 @@ CODES: Final[dict[str, str]] = {
     "earlier_run_failed": (
         "The job waited for its turn behind another run of its workspace, which failed or expired."
     ),
-    "workspace_artifacts_lost": (
-        "An earlier run's artifacts had never been collected, and the node couldn't store them "
-        "before the next run started."
-    ),
     "workspace_files_missing": (
         "A run or `workspace delete` has deleted files that you had sent, and that you still have. "
         "They stay deleted until you change them."

@@ -217,12 +217,12 @@ class WorkingDirectories:
     ) -> None:
         """Store the artifacts of the run before if it lacks them, and then send a run's files."""
         visit, last_job = await self.folders.workspaces.enter(attempt, spec)
-        if uncollected := self.folders.workspaces.uncollected(last_job):
-            visit = visit._replace(notices=await self.artifacts.collect_late(uncollected, files))
         spec = self.folders.workspaces.without_copied(attempt, spec, last_job)
         try:
+            if uncollected := self.folders.workspaces.uncollected(last_job):
+                await self.artifacts.collect_late(uncollected, files)
             await self._send(attempt, spec, in_use, files, visit)
-        except ReadOnly as error:  # the disk has room to start a job, but not for its files
+        except ReadOnly as error:  # the disk has room to start a job, but not for these files
             raise ReadOnly(
                 f"{error.message}; {await self.folders.workspaces.advice(spec)}"
             ) from None

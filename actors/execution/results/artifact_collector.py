@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -18,7 +20,6 @@ from actors.core.job.files.missing_results import (
     needs_results,
     unmatched_patterns,
 )
-from actors.core.job.files.workspace_notices import lost_artifacts_notice
 from actors.core.job.kept_files.artifacts import (
     SKIPPED_TOLD,
     Collected,
@@ -44,8 +45,9 @@ from actors.folders.packing import Packed, Store
 from actors.model import keys
 from actors.model.added_keys import UMASK
 from actors.model.job_files import ArtifactRecord, Artifacts
-from actors.model.notice import Notice
 from actors.model.spec import JobSpec
+
+_log: Final = logging.getLogger(__name__)
 
 
 class ArtifactCollector:
@@ -126,17 +128,25 @@ class ArtifactCollector:
             return Collected(record, problem)
         return replace(collected, links=tuple(map(brief, links[:SKIPPED_TOLD])))
 
-    async def collect_late(self, run: Work, files: NodeFiles) -> tuple[Notice, ...]:
-        """Store the artifacts of a workspace's finished run, or return why they are lost."""
+    async def collect_late(self, run: Work, files: NodeFiles) -> None:
+        """Store the artifacts of a workspace's finished run, before the next run changes them.
+
+        Raises ReadOnly or Busy while the node lacks room. Any other cause would block the
+        workspace for ever, so those artifacts just stay among its files.
+        """
         assert run.spec.artifacts is not None, "only a job with artifacts has them collected"
         try:
-            packed = await patiently(run.job_id, partial(self._take_changes, run.spec, files))
+            packed = await self._take_changes(run.spec, files)
             folder = workspace_folder(run.job.workspace)
             record = await files.threads.run(self._record_of, packed, run.spec.artifacts, folder)
             await self._folders.workspaces.keep_artifacts(run.job_id, record)
+        except (ReadOnly, Busy) as error:
+            raise type(error)(
+                f"the node lacks room for the artifacts of job {run.job_id}, which this run might "
+                f"overwrite; `jobctl job delete {run.job_id}` gives them up"
+            ) from None
         except Exception as error:
-            return (lost_artifacts_notice(run.job_id, final_cause(error)),)
-        return ()
+            _log.warning("the artifacts of %s can't be stored: %s", run.job_id, final_cause(error))
 
     async def _take_changes(self, spec: JobSpec, files: NodeFiles, attempt: str = "") -> Packed:
         """Store a workspace's artifacts. Those of earlier runs aren't read again."""

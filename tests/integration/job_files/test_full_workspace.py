@@ -51,15 +51,14 @@ def take_the_last_byte(disk):
     assert not shutil.disk_usage(disk).free
 
 
+@pytest.mark.parametrize("results", [(), ("--get", "ckpt")])
 def test_a_full_worker_names_the_line_after_which_the_waiting_run_starts(
-    voter_and_worker, tmp_path
+    voter_and_worker, tmp_path, results
 ):
     voter, worker = voter_and_worker
     jobctl = laptop(voter, tmp_path)
-    crashed = run(
-        jobctl, f"MIB=2; {TRAIN}", "--node", "pc", "--get", "ckpt", "--name", "train", code=None
-    )
-    assert "exit code 7" in crashed.err
+    crashed = run(jobctl, f"MIB=2; {TRAIN}", "--node", "pc", *results, "--name", "train", code=None)
+    assert "exit code 7" in crashed.err if results else crashed.code == 7
     until(lambda: "disk_full" in str(voter.call("GET", "/nodes")))
     take_the_last_byte(worker.data.parent)  # or cleaning could lift it just above its floor
     until(lambda: "has 0 B free" in str(voter.call("GET", "/nodes")))
@@ -68,10 +67,36 @@ def test_a_full_worker_names_the_line_after_which_the_waiting_run_starts(
     assert len(line) > 4 and printed_line(jobctl("node", "disk", "pc", code=0).both)[:5] == line[:5]
     take_the_last_byte(worker.data.parent)
     said = jobctl(*line, code=0).both
-    assert "deleted ckpt/epoch0.pt (2.0 MiB)" in said and "artifacts" in said
+    assert "deleted ckpt/epoch0.pt (2.0 MiB)" in said
+    if results:  # there is room for a run, but still none for the artifacts
+        assert "artifacts" in said and voter.ended(waiting)["state"] == "failed"
+        assert not list(worker.data.glob("work/workspace-*/files/seen"))
+        advice = jobctl("get", waiting, code=0).text
+        jobctl(*re.search(r"`jobctl (job delete \w+)`", advice)[1].split(), code=0)
+        waiting = run(jobctl, "ls ckpt >seen", "-d").text.strip()
     assert voter.ended(waiting)["state"] == "succeeded"
     (seen,) = worker.data.glob("work/workspace-*/files/seen")
     assert "epoch0.pt" not in seen.read_text() and "epoch5.pt" in seen.read_text()
+
+
+def test_no_run_overwrites_artifacts_for_which_the_disk_lacks_room(disk, tmp_path):
+    with running(disk / "data") as node:
+        jobctl = laptop(node, tmp_path)
+        size_mib = shutil.disk_usage(disk).free * 11 // 20 >> 20  # its copy can't fit
+        train = f"mkdir out; echo first >out/model; head -c {size_mib}M /dev/urandom >out/big"
+        assert "could not be kept" in run(jobctl, train, "--get", "out", code=None).err
+        (first,) = node.call("GET", "/jobs")["items"]
+        (model,) = node.data.glob("work/workspace-*/files/out/model")
+        for _ in range(2):
+            refused = run(jobctl, "echo second >out/model", code=None)
+            assert refused.code and model.read_text() == "first\n"
+            assert first["id"] in refused.err
+        assert "uncollected" in jobctl("workspace", "delete", ".", "--all", code=None).err
+        said = jobctl(*printed_line(refused.err), "out/big", code=0).both
+        assert "artifacts" in said
+        run(jobctl, "echo second >out/model")
+        jobctl("job", "download", first["id"], code=0)
+        assert (tmp_path / "birds/out/model").read_text() == "first\n"
 
 
 def test_a_read_only_lone_node_frees_space_by_the_line_of_its_alert(disk, tmp_path):

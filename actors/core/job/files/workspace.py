@@ -97,6 +97,13 @@ def attempts_that_ran(job: Job) -> list[int]:
     return [summary.n for summary in job.last if summary.reason not in ("spawn", "files")]
 
 
+def last_run(view: View, workspace: Workspace) -> str:
+    """Return the last job that may have started in a workspace, or ""."""
+    owner = view.get(keys.job(workspace.owner)) if workspace.owner else None
+    has_started = owner is not None and attempts_that_ran(owner.record)
+    return workspace.owner if has_started else workspace.earlier_run
+
+
 def open_attempt(view: View, workspace: Workspace) -> str:
     """Return the attempt that may write to a workspace now, or ""."""
     attempts = view.scan(keys.attempts_of(workspace.owner)) if workspace.owner else ()

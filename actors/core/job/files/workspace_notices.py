@@ -34,13 +34,3 @@ def moved_notice(old_path: str, new_path: str) -> Notice:
         f"the workspace has moved from {old_path} to {new_path}",
         "correct any file in which a program has stored the old path",
     )
-
-
-def lost_artifacts_notice(job_id: str, cause: str) -> Notice:
-    """Return the notice about an earlier run's artifacts that couldn't be stored in time."""
-    return Notice(
-        "workspace_artifacts_lost",
-        f"job {job_id} has no artifacts of its last attempt, because they couldn't be stored "
-        f"before this run: {cause}",
-        "its files are still in the workspace unless this run has changed them, so use --get",
-    )

@@ -2,6 +2,7 @@
 
 A finished run lacks its artifacts if it was cancelled while it was held or interrupted, if its
 attempt was lost, or if collecting has failed. They are stored before the next run can change them.
+While the node lacks room for them, each further run fails before it changes anything.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from msgspec.structs import replace
 
 from actors.core.files.patterns import Patterns
 from actors.core.job.files.artifact_records import keep_artifacts
-from actors.core.job.files.workspace import attempts_that_ran, find_workspace, is_lost
+from actors.core.job.files.workspace import attempts_that_ran, find_workspace, is_lost, last_run
 from actors.core.job.kept_files.artifacts import has_record
 from actors.core.job.work import Work, load_job
 from actors.core.store.txn import Txn
@@ -39,7 +40,8 @@ def uncollected_run(view: View, job_id: str) -> Work | None:
 def check_collected(view: View, workspace_id: str) -> None:
     """Raise Conflict if a run's artifacts would go with their workspace. Raises NotFound."""
     workspace = find_workspace(view, workspace_id).record
-    if not is_lost(view, workspace) and (last := uncollected_run(view, workspace.owner)):
+    last = uncollected_run(view, last_run(view, workspace))
+    if last and not is_lost(view, workspace):
         raise Conflict(
             f"only the workspace has the uncollected artifacts of job {last.job_id}",
             remedy="any further run in the workspace stores them first; to give them up, run "
@@ -49,7 +51,7 @@ def check_collected(view: View, workspace_id: str) -> None:
 
 def losing_artifacts(view: View, workspace_id: str, paths: Iterable[str]) -> str:
     """Return the run whose uncollected artifacts may be at or below some paths, or ""."""
-    last = uncollected_run(view, find_workspace(view, workspace_id).record.owner)
+    last = uncollected_run(view, last_run(view, find_workspace(view, workspace_id).record))
     if last is None or last.spec.artifacts is None:
         return ""
     patterns = Patterns(last.spec.artifacts.paths)
