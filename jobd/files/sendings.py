@@ -109,7 +109,9 @@ def _sendings_of(
             yield _sending(copy, modules[0], texts=_texts(modules), is_large_script=True)
         elif copy not in inherited and (source := _source_of(copy, sources)):
             of_project = _project_keys(own, whole, start, source.path)
-            yield _sending(copy, source.path, name=source.name, is_whole=source.is_whole, **of_project)
+            yield _sending(
+                copy, source.path, name=source.name, is_whole=source.is_whole, **of_project
+            )
 
 
 def _sending(copy: Copy, path: Path, **more: Any) -> Sending:

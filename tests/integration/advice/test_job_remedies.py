@@ -243,14 +243,6 @@ def test_workspace_files_missing(reader, follow):
     follow(line, typing("`touch`", f"touch config && {line}"))
 
 
-def test_artifacts_that_can_never_be_stored_block_no_workspace(reader):
-    with own_node(reader, FILE_SET_ENTRIES=4):
-        too_many = f"{IN_WORKSPACE} --get out -- sh -c 'mkdir out; cd out; touch 1 2 3 4 5 6'"
-        assert reader.type(too_many).status
-        done(reader, f"{IN_WORKSPACE} --get out/1 -- true")
-    assert (reader.folder / "out/1").exists()
-
-
 # JavaScript
 
 

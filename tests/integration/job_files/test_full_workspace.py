@@ -12,7 +12,7 @@ import pytest
 
 from tests.integration.faults.full_disk import fill
 from tests.integration.hooks.receiver import receiving
-from tests.integration.node_process import running, until
+from tests.integration.node_process import NodeProcess, running, until
 from tests.support.jobctl import Jobctl
 from tests.support.small_disk import mounted_disk
 
@@ -97,6 +97,18 @@ def test_no_run_overwrites_artifacts_for_which_the_disk_lacks_room(disk, tmp_pat
         run(jobctl, "echo second >out/model")
         jobctl("job", "download", first["id"], code=0)
         assert (tmp_path / "birds/out/model").read_text() == "first\n"
+
+
+def test_artifacts_that_can_never_be_stored_block_no_workspace(tmp_path):
+    node = NodeProcess(tmp_path / "data").lower(FILE_SET_ENTRIES=4)
+    try:
+        jobctl = laptop(node.start(), tmp_path)
+        too_many = run(jobctl, "mkdir out; cd out; touch 1 2 3 4 5 6", "--get", "out", code=None)
+        assert "FILE_SET_ENTRIES" in too_many.err
+        run(jobctl, "true", "--get", "out/1")
+    finally:
+        node.end()
+    assert (tmp_path / "birds/out/1").exists()
 
 
 def test_a_read_only_lone_node_frees_space_by_the_line_of_its_alert(disk, tmp_path):
