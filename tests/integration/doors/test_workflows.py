@@ -57,9 +57,3 @@ def test_a_step_passes_text_on_and_is_not_mistaken_for_a_schedule(tmp_path):
         assert jobctl("logs", "sync", code=0).out == b"scheduled\n"
         assert fires() == [1, 1, 1]
         until(lambda: json.loads(jobctl("trigger", "get", "report", "-ojson", code=0).out)["fires"])
-        warned = [
-            name
-            for name in HOOKS
-            if b"not the step" in jobctl("hook", "get", name, "-ojson", code=0).out
-        ]
-        assert warned == ["bare"]

@@ -196,8 +196,10 @@ def test_a_resume_from_a_clone_says_that_it_writes_to_the_other_workspace(projec
     (clone := project.folder.with_name("clone")).mkdir()
     (clone / "code").write_text("v2")
     monkeypatch.chdir(clone)
-    refused = project.jobctl("run", "--resume", "cloned", "--workspace", ".")
-    resumed = project.jobctl("run", "--resume", "cloned", "--project", ".", code=1)
+    by_name = project.jobctl("run", "--resume", "cloned", "--project", ".", code=64)
+    job_id = by_name.err.partition("`--resume ")[2].partition("`")[0]
+    refused = project.jobctl("run", "--resume", job_id, "--workspace", ".")
+    resumed = project.jobctl("run", "--resume", job_id, "--project", ".", code=1)
     assert (project.remote / "code").read_text() == "v2"
     told = ["another folder's workspace" in each.err for each in (own, refused, resumed)]
     assert told == [False, True, True]

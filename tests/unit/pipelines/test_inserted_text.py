@@ -121,6 +121,7 @@ def test_text_arrives_unchanged_or_is_refused(job: dict, count: int, tmp_path: P
         "xargs ssh pc TEXT",
         "flock -n lock -c TEXT",
         "sqlite3 -csv shop.db TEXT",
+        "ssh -f pc TEXT",
         "perl -lne TEXT",
         "Rscript -e 1 -e TEXT",
         "psql shop -h db -c TEXT",
@@ -190,6 +191,20 @@ def test_an_output_is_free_text_unless_its_schema_says_otherwise(schema: str, is
     count = {"cmd": "wc", "output_schema": {"properties": {"n": {"type": schema}}}}
     use = {"cmd": "psql", "args": ["-c", "select f(${steps.a.output.n})"]}
     assert bool(problems_of({}, jobs={"a": count, "b": use})) == is_free
+
+
+@pytest.mark.parametrize(
+    ("over", "used", "is_free"),
+    [
+        (["a", "${inputs.n}"], "item", False),
+        (["${inputs.n}", "${inputs.t}"], "item", True),
+        (["a"], "inputs.t", True),
+    ],
+)
+def test_an_item_is_free_text_if_any_item_of_its_list_is(over, used, is_free) -> None:
+    step = {"cmd": "psql", "args": ["-c", f"select ${{{used}}}"], "map": {"over": over}}
+    inputs = {"properties": {"t": {}, "n": {"type": "integer"}}, "required": ["t", "n"]}
+    assert bool(problems_of(step, inputs=inputs)) == is_free
 
 
 def test_only_a_date_that_is_always_checked_may_enter_code() -> None:

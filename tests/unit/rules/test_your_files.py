@@ -574,7 +574,7 @@ def test_the_remedy_for_a_stored_script_works(desk, size):
     spec = yaml.safe_load(desk.served.api("GET", "/triggers/work/source").json["source"])
     Path("stored.json").write_text(json.dumps(spec | {"trigger": "manual"}))
     imported.write_text("export const n = 2")
-    assert_warning(ran := desk.ok("apply", "-f", "stored.json"), True, "poll.ts")
+    ran = desk.jobctl("apply", "-f", "stored.json", code=64)
     deleted = {"small": "`code`", "large": "the entry of `files`"}[size]
     assert f"delete {deleted}" in ran.err
     assert f"write `module: {Path('src/poll.ts').resolve()}`" in ran.err

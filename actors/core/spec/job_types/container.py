@@ -194,7 +194,7 @@ _FORM: Final = {
         "pull",
         choice("always", "missing", "never"),
         "when to pull the image",
-        "missing; in a pool, Kubernetes decides",
+        "missing, or for a newer `latest`; in a pool, Kubernetes decides",
     ),
     "registry_auth": Field(
         "registry_auth",
