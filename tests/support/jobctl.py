@@ -55,10 +55,12 @@ class InProcess:
 
     def __call__(self, *words: object, code: int | None = None) -> Ran:
         from jobd.cli.__main__ import main
+        from jobd.cli.base.suggestions import suggest_options
 
         self._capture.readouterr()
         with pytest.raises(SystemExit) as ended:
             main([*map(str, words)])
+        suggest_options()  # a real process would take them with it
         out, err = self._capture.readouterr()
         return _checked(Ran(ended.value.code, out, err.decode()), words, code)
 

@@ -128,13 +128,10 @@ def apply(
     A spec creates or updates the definition of its name, and replaces a job that still waits for
     its time. A job without a trigger runs once after each edit, whoever applies it. If it fails,
     so does each `apply`, until a retry succeeds or you delete the job. To save a job without
-    running it, give it `trigger: manual`.
+    running it, give it `trigger: manual`. An invalid spec doesn't keep the others from applying.
 
     A definition belongs to the project that saved it, and other projects need --adopt to change it.
     A project is its named set, or else its Git remote and its path there, or else its folder.
-
-    If a spec is invalid or rejected, the error is reported with its location and the other specs
-    are still applied.
 
     Resources that these files created but no longer contain are listed. With --prune, they are
     deleted once every spec has been applied. Resources created in any other way are never deleted,

@@ -156,7 +156,7 @@ def test_a_pipeline_keeps_its_comments(served: Facade) -> None:
 @pytest.mark.parametrize(
     ("kind", "record"),
     [
-        ("spec", JobSpec(name="j", type="js", backend={"function": "f"})),
+        ("spec", JobSpec(name="j", type="js", backend={"code": "1"})),
         ("pipeline", Pipeline(definition="d", steps=1, updated_ms=1)),
     ],
 )
