@@ -63,5 +63,5 @@ def with_uncalled_entry(name: str, how: str, *, had_effect: bool, registered: bo
         return Verdict(notice=Notice("entry_skipped", text, remedy))
     return Verdict(
         error=f"{name}() didn't run: the script refers to it, but hasn't called it. {to_call} "
-        "If the script decides itself, rename the function."
+        "If the function is a helper, or the script decides itself, rename it."
     )

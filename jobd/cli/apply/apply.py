@@ -137,10 +137,8 @@ def apply(
     deleted once every spec has been applied. Resources created in any other way are never deleted,
     unless you have adopted them. With -R, this also covers deleted subfolders. Without -R,
     subfolders with specs are listed, and their resources are never pruned. The files of npm and
-    TypeScript, such as `package.json`, are skipped.
-
-    A single file never prunes another file's definitions. A definition stays in a named set if you
-    apply its file without --set, as from another clone.
+    TypeScript, such as `package.json`, are skipped. A single file never prunes another file's
+    definitions. A definition stays in a named set if you apply its file without --set.
 
     If `apply` has paused a schedule because of `paused: true`, removing that line resumes it,
     unless somebody has also paused it by hand. Other pauses stay, and are listed. Only a schedule

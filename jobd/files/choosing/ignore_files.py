@@ -74,6 +74,11 @@ def read_ignore_file(file: Path, start: int, *, ignores_case: bool = False) -> l
             f"can't read {file}: {error.strerror}",
             remedy="Make it readable, because it says which files must not be sent.",
         ) from None
+    if "\r" in text.strip() and "\n" not in text:
+        raise InvalidInput(
+            f"the lines of {file} end with carriage returns instead of line feeds",
+            remedy="Save it with LF or CR LF, because it says which files must not be sent.",
+        )
     require_package("dulwich")
     from dulwich.ignore import IgnoreFilter
 

@@ -11,6 +11,7 @@ import pytest
 from actors import limits
 from actors.errors import InvalidInput, TooLarge
 from actors.folders import packing
+from jobd.files.choosing.ignore_files import read_ignore_file
 from jobd.files.choosing.selection import select_folder
 from jobd.files.local_paths import has_local_paths
 from jobd.files.sources import Source, prepare, with_sets
@@ -182,3 +183,11 @@ def test_a_folder_that_jobdignore_names_is_sent_whole_unless_that_only_undoes_a_
     assert sent(top) == ["data/a.bin"]
     write(top, {".jobdignore": "/*\n!data/"})
     assert sent(top) == ["data/creds.json"]
+
+
+def test_an_ignore_file_whose_lines_end_with_cr_is_refused(tmp_path):
+    (file := tmp_path / ".jobdignore").write_bytes(b"secret.txt\rdata/\r")
+    with pytest.raises(InvalidInput, match="carriage returns"):
+        read_ignore_file(file, 0)
+    file.write_bytes(b"Icon\r\r\nsecret.txt\n")  # macOS has a file with that name
+    assert read_ignore_file(file, 0)
