@@ -71,7 +71,7 @@ def from_file(keys: dict[str, Any], *steps: Step, words: str = "") -> Case:
 
 
 def saved(name: str, keys: dict[str, Any], *steps: Step) -> Case:
-    line = f"jobctl apply -f job.yaml && jobctl start {name} --follow"
+    line = f"jobctl apply --adopt -f job.yaml && jobctl start {name} --follow"
     return Case(line, steps, {"name": name, "trigger": "manual"} | keys)
 
 
@@ -120,7 +120,7 @@ def missing_programs() -> Iterator[Case]:
         yield run(words)
     yield from_file({"type": "js", "module": "go.js"}, setting("function:"))
     yield Case("jobctl run job.yaml", (RUN,), {"name": "greet", "shell": "true"})
-    line = "jobctl apply -f job.yaml && jobctl run greeter"
+    line = "jobctl apply --adopt -f job.yaml && jobctl run greeter"
     yield Case(line, (command("jobctl start"),), saved("greeter", {"shell": "true"}).spec)
 
 

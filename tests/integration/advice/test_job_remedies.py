@@ -81,7 +81,7 @@ def test_no_alerts(reader, follow, tmp_path):
 
 def test_files_not_sent(reader, follow):
     reader.write({"a.sh": "echo sent", "job.yaml": "name: unsent\ntrigger: manual\nshell: sh a.sh"})
-    follow("jobctl apply -f job.yaml", setting("files"))
+    follow("jobctl apply --adopt -f job.yaml", setting("files"))
     assert "sent\n" in done(reader, "jobctl start unsent --follow")
 
 
@@ -281,7 +281,7 @@ def test_missing_function(reader, follow):
     javascript(reader, "export function start() { console.log('called') }")
     step = editing("name it in `function`", "input", "function: start\ninput")
     reader.write({"job.yaml": read(reader, "job.yaml") + "trigger: manual"})
-    follow("jobctl apply -f job.yaml", step)
+    follow("jobctl apply --adopt -f job.yaml", step)
     assert "called\n" in done(reader, "jobctl start script --follow && jobctl delete script")
 
 
@@ -314,7 +314,10 @@ def test_discarded_changes(reader):
 
 def test_missing_program(reader, follow):
     reader.write({"job.yaml": "name: absent\ncmd: ./tool\ntrigger: manual"})
-    follow("jobctl apply -f job.yaml", writing("add the file", {"tool": "#!/bin/sh\necho found"}))
+    follow(
+        "jobctl apply --adopt -f job.yaml",
+        writing("add the file", {"tool": "#!/bin/sh\necho found"}),
+    )
     assert "found\n" in done(reader, "jobctl start absent --follow")
 
 

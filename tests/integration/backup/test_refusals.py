@@ -94,7 +94,7 @@ def test_a_node_works_without_any_part_but_its_state_and_keys(tmp_path) -> None:
     for part in "artifacts", "audit", "events", "history", "joblogs", "topics":
         flip(max(filter(Path.is_file, (path / part).rglob("*")), key=os.path.getsize))
     assert "add --skip-damaged" in Jobctl(tmp_path / "data")("backup", "restore", path).err
-    done = Jobctl(tmp_path / "data")("backup", "restore", path, "--skip-damaged")
+    done = Jobctl(tmp_path / "data")("backup", "restore", path, "--skip-damaged", "--no-hold")
     assert done.code == 0 and done.err.count("was skipped") == 6, done.err
     with running(tmp_path / "data") as node:
         assert node.call("POST", "/streams/t/records", {"records": [{"data": 2}]})
