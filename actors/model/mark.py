@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 MARKS: Final = "applied"
 FOLDER_SET: Final = "files-"  # followed by a digest of the machine's name and the folder's path
-APPLIED_HEADER: Final = "JobD-Applied"  # the source of a job's spec; see `core/job/applied.py`
+APPLIED_HEADER: Final = "JobD-Applied"  # a query that describes a job's spec to `applying_of`
 WITHDRAWN: Final = "its spec is no longer in the applied files"  # why `apply` cancels a job
 
 

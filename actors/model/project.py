@@ -41,6 +41,7 @@ class Claim(NamedTuple):
     project: Project
     tree: Project | None = None
     adopts: bool = False
+    former: Project | None = None  # the place from which the project has moved
 
     def covers(self, other: Project) -> bool:
         """Return whether a project is the request's own. A folder may have got its remote since."""
@@ -50,4 +51,4 @@ class Claim(NamedTuple):
         else:
             own, theirs = self.project.folder, other.folder
             top = self.tree.folder if self.tree else ""
-        return theirs == own or (bool(top) and theirs.startswith(top))
+        return other == self.former or theirs == own or (bool(top) and theirs.startswith(top))

@@ -1,14 +1,18 @@
 """Remember the jobs that `apply` has run, so that an unchanged spec does nothing.
 
 Rules:
-- The key-value entry `applied-jobs/<name>@<source>` has the last spec of a name from one source,
-  such as a folder. It is written with its job, and outlives that job.
-- A spec is unchanged if any entry of its name has one of its digests, so clones agree.
+- The key-value entry `applied-jobs/<name>@<source>` has the last spec of a name from one named set
+  or project. It is written with its job, and outlives that job. Namesakes within the same files
+  have an entry for each spec.
+- A spec is unchanged if it is its project's last one, or if another project has applied it since.
+  The project then gets a copy of that entry, which the other project's edits don't affect.
+- Relative paths are equal in all clones of a project, and differ from those of other projects.
 - An entry lists its job's retries, and gets their outcome before any of them is evicted.
 """
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Final, Literal, NamedTuple
@@ -24,10 +28,11 @@ from actors.errors import Conflict
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job import Job
-from actors.model.mark import WITHDRAWN
+from actors.model.mark import FOLDER_SET, WITHDRAWN, is_named
+from actors.model.project import Claim, Project
 
 APPLIED_JOBS: Final = "applied-jobs"
-_RETRIES: Final = 32  # the newest ones that an entry lists
+_LISTED: Final = 32  # the newest retries, and the newest earlier jobs, that an entry lists
 Outcome = Literal["open", "done", "failed", "withdrawn"]
 
 
@@ -38,45 +43,73 @@ class AppliedJob(msgspec.Struct, frozen=True):
     job: str
     retries: tuple[str, ...] = ()
     outcome: Outcome = "open"
+    project: Project | None = None
+    order: int = 0  # among the entries of its name
+    earlier: tuple[str, ...] = ()  # the jobs of the specs that it has replaced
 
 
 class Applying(NamedTuple):
     """A spec that is being applied. `retained` is an equal job that was submitted without entry."""
 
     name: str
-    source: str
-    digests: tuple[str, ...]  # as written, which outlasts an upgrade, and as normalized
+    digests: tuple[str, ...]  # as sent, which outlasts an upgrade, and as normalized
+    project: Project
+    set: str = ""  # only a named one
+    relative: str = ""  # the digest with its relative paths, if jobctl has resolved any
+    has_namesakes: bool = False
     retained: AppliedJob | None = None
 
     @property
     def key(self) -> str:
         """The key of its entry."""
-        return keys.kv(APPLIED_JOBS, f"{self.name}@{self.source}")
+        place = (self.project.repository or self.project.folder).encode()
+        source = self.set or FOLDER_SET + hashlib.sha256(place).hexdigest()[:16]
+        variant = f"@{(self.relative or self.digests[0])[:32]}" if self.has_namesakes else ""
+        return keys.kv(APPLIED_JOBS, f"{self.name}@{source}{variant}")
+
+    @property
+    def all_digests(self) -> tuple[str, ...]:
+        """The digests by which its own project recognizes it."""
+        return (*self.digests, self.relative) if self.relative else self.digests
+
+    def owns(self, key: str, entry: AppliedJob) -> bool:
+        """Return whether an entry is of its project."""
+        if self.set and is_named(source := key.split("@")[1]):
+            return source == self.set
+        return entry.project is not None and Claim(self.project).covers(entry.project)
 
 
 def already_applied(view: View, applying: Applying) -> AppliedJob | None:
     """Return the entry that makes a spec unchanged, with its current outcome."""
-    return _recorded(view, applying) or applying.retained
+    return _own(view, applying) or _borrowed(view, applying)
 
 
-def record_applied(view: View, applying: Applying, entry: AppliedJob, now_ms: int) -> Txn:
-    """Return the change that stores a source's entry. Raises Busy at the limit of keys."""
-    if view.get(applying.key) is None:
-        check_room_for_value(view)
-    return _put(view, applying.key, entry, now_ms)
+def is_first(view: View, applying: Applying) -> bool:
+    """Return whether a spec has no predecessor in its project."""
+    return view.get(applying.key) is None and not _last_order(view, applying)
 
 
-def record_retained(view: View, applying: Applying, now_ms: int) -> Txn | None:
-    """Return the transaction that gives a retained job its entry, if it needs one."""
-    if applying.retained is None or _recorded(view, applying):
-        return None
-    return record_applied(view, applying, applying.retained, now_ms)
+def recorded_jobs(view: View, name: str) -> set[str]:
+    """Return the jobs that the entries of a name account for."""
+    return {job for _, entry in _entries(view, name) for job in (entry.job, *entry.earlier)}
+
+
+def record_applied(view: View, applying: Applying, job_id: str, now_ms: int) -> Txn:
+    """Return the change that stores a new job's entry. Raises Busy at the limit of keys."""
+    order = 1 + max((entry.order for _, entry in _entries(view, applying.name)), default=0)
+    return _record(view, applying, AppliedJob((), job_id, order=order), now_ms)
+
+
+def record_borrowed(view: View, applying: Applying, now_ms: int) -> Txn | None:
+    """Return the transaction that gives a project its own entry for an equal job, if needed."""
+    entry = None if _own(view, applying) else _borrowed(view, applying)
+    return _record(view, applying, entry, now_ms) if entry else None
 
 
 def record_retry(view: View, name: str, old_id: str, new_id: str) -> list[Change]:
     """Return the changes that add a retry to the entries of its job."""
     return [
-        _change(view, key, replace(entry, retries=(*entry.retries, new_id)[-_RETRIES:]))
+        _change(view, key, replace(entry, retries=(*entry.retries, new_id)[-_LISTED:]))
         for key, entry in _entries(view, name)
         if old_id in (entry.job, *entry.retries) and entry.outcome != "done"
     ]
@@ -123,10 +156,41 @@ def outcome_of(job: Job) -> Outcome:
     return "done" if job.state == "succeeded" else "open"
 
 
-def _recorded(view: View, applying: Applying) -> AppliedJob | None:
-    entries = (entry for _, entry in _entries(view, applying.name))
-    equal = (_current(view, each) for each in entries if {*each.digests} & {*applying.digests})
+def _own(view: View, applying: Applying) -> AppliedJob | None:
+    entries = (each for key, each in _since_last(view, applying) if applying.owns(key, each))
+    return _equal(view, entries, applying.all_digests)
+
+
+def _borrowed(view: View, applying: Applying) -> AppliedJob | None:
+    entries = () if applying.relative else (each for _, each in _since_last(view, applying))
+    return _equal(view, entries, applying.digests) or applying.retained
+
+
+def _equal(view: View, entries: Iterable[AppliedJob], digests: Iterable[str]) -> AppliedJob | None:
+    equal = (_current(view, each) for each in entries if {*each.digests} & {*digests})
     return next((each for each in equal if each.outcome != "withdrawn"), None)
+
+
+def _since_last(view: View, applying: Applying) -> list[tuple[str, AppliedJob]]:
+    """Return the entries that are no older than the project's last spec."""
+    order = _last_order(view, applying)
+    return [(key, entry) for key, entry in _entries(view, applying.name) if entry.order >= order]
+
+
+def _last_order(view: View, applying: Applying) -> int:
+    """Namesakes within the same files don't succeed each other."""
+    entries = () if applying.has_namesakes else _entries(view, applying.name)
+    own = (each for key, each in entries if key.count("@") == 1 and applying.owns(key, each))
+    return max((entry.order for entry in own), default=0)
+
+
+def _record(view: View, applying: Applying, entry: AppliedJob, now_ms: int) -> Txn:
+    if view.get(applying.key) is None:
+        check_room_for_value(view)
+    old = dict(_entries(view, applying.name)).get(applying.key)
+    earlier = (*old.earlier, old.job)[-_LISTED:] if old else ()
+    own = replace(entry, digests=applying.all_digests, project=applying.project, earlier=earlier)
+    return _put(view, applying.key, own, now_ms)
 
 
 def _current(view: View, entry: AppliedJob) -> AppliedJob:

@@ -14,8 +14,9 @@ PROJECT_HEADER: Final = "JobD-Project"
 def project_headers(claim: Claim) -> dict[str, str]:
     """Return the headers that state a claim, unless its paths are too long."""
     values = claim.project._asdict() | {"adopt": "true" if claim.adopts else ""}
-    if claim.tree:
-        values |= {"tree": claim.tree.folder, "tree_repository": claim.tree.repository}
+    for key, other in (("tree", claim.tree), ("former", claim.former)):
+        if other:
+            values |= {key: other.folder, f"{key}_repository": other.repository}
     text = urlencode(values, safe="/:")
     return {PROJECT_HEADER: text} if len(text) <= limits.ORIGIN_BYTES else {}
 
@@ -26,5 +27,8 @@ def read_claim(text: str) -> Claim | None:
     if "folder" not in values or not all(value.isprintable() for value in values.values()):
         return None
     project = Project(values["folder"], values.get("repository", ""))
-    tree = Project(values["tree"], values.get("tree_repository", "")) if "tree" in values else None
-    return Claim(project, tree, adopts=values.get("adopt") == "true")
+    tree, former = (
+        Project(values[key], values.get(f"{key}_repository", "")) if key in values else None
+        for key in ("tree", "former")
+    )
+    return Claim(project, tree, adopts=values.get("adopt") == "true", former=former)

@@ -12,13 +12,12 @@ from actors.core.attention.seen import mark_seen
 from actors.core.job import KeyUse, accept, cancel, evict, held_by, retry_job, within
 from actors.core.job.accept import with_current_version
 from actors.core.job.applied import (
-    AppliedJob,
     Applying,
     already_applied,
     check_outcome,
     dismiss_failure,
     record_applied,
-    record_retained,
+    record_borrowed,
 )
 from actors.core.job.apps.deployed import as_deployed
 from actors.core.job.apps.parents import Claim
@@ -147,8 +146,8 @@ class Jobs:
     ) -> Submitted:
         """Accept a job unless its spec is unchanged. Raises Conflict if that spec's job failed."""
         state, now_ms, job_id = self._state, self._clock.now_ms(), self._new_id()
-        if applying.retained:
-            await self._writer.write(lambda: record_retained(state, applying, now_ms))
+        if record_borrowed(state, applying, now_ms):
+            await self._writer.write(lambda: record_borrowed(state, applying, now_ms))
         spec, body_hash = as_deployed(state, spec), applying.digests[0]
         known_as = _Identity(job_id, job_id, _uses_of(spec))
 
@@ -159,8 +158,7 @@ class Jobs:
             accepted = self._decide(make, known_as, body_hash, now_ms)
             if isinstance(accepted, Submitted):
                 return accepted
-            record = record_applied(state, applying, AppliedJob(applying.digests, job_id), now_ms)
-            return merged(now_ms, accepted, record)
+            return merged(now_ms, accepted, record_applied(state, applying, job_id, now_ms))
 
         def make() -> tuple[JobSpec, Txn]:
             return spec, accept(

@@ -30,7 +30,7 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items
 from jobd.client.left_records import deleting
 from jobd.client.operation import Operation, body_of
-from jobd.files.project_identity import project_of
+from jobd.files.project_identity import has_moved, project_of
 
 _PAGE: Final = 500
 _OF_JOBS: Final = ("schedule/", "trigger/")
@@ -64,7 +64,7 @@ class Applied:
     def __init__(
         self, session: Session, tree: SpecTree, name: str = "", *, adopts: bool = False
     ) -> None:
-        self._session, self._name, self.adopts = session, name, adopts
+        self._session, self.name, self.adopts = session, name, adopts
         folders = [path for path in tree.paths if path != "-" and Path(path).is_dir()]
         self._read = {absolute_path(file) for path in tree.paths for file in files_of(path)} - {""}
         self._folders = {Path(file).parent for file in self._read}
@@ -79,6 +79,7 @@ class Applied:
         self._marks: dict[str, Mark] = {}
         self.contained = set(ids)  # a job's digests are added once its files have been read
         self.names = Counter(map(name_of, ids))
+        self._in_sets = Counter(zip(map(self.set_for, tree.documents), ids, strict=True))
         self._unseen = self.names.copy()  # the documents that are still to come, or have failed
         self.jobs: dict[str, str] = {}  # the current job of each spec
         self.refusal: Forbidden | None = None  # why the marks can't be read
@@ -91,9 +92,13 @@ class Applied:
     def set_for(self, document: Document) -> str:
         """Return the set from which a document is applied: the named set, or its folder's."""
         file = absolute_path(document.file)
-        if self._name or not file:
-            return self._name
+        if self.name or not file:
+            return self.name
         return set_of([str(Path(file).parent)])
+
+    def has_namesakes(self, document: Document) -> bool:
+        """Return whether a document's set has several specs of its kind and name."""
+        return self._in_sets[self.set_for(document), id_of(document)] > 1
 
     def owner_query(self, document: Document) -> dict[str, Any]:
         """Return the parameters that tell the node where a document comes from."""
@@ -104,14 +109,24 @@ class Applied:
         """Return a document's project. That of stdin is the current folder's."""
         folder = Path(document.file).parent.resolve()
         tree = next(filter(folder.is_relative_to, sorted(self._recursed)), None)
-        return Claim(self._project_of(folder), self._project_of(tree) if tree else None)
+        claim = Claim(self._project_of(folder), self._project_of(tree) if tree else None)
+        name, own_set = name_of(id_of(document)), self.set_for(document)
+        for id_ in (f"{noun}{name}" for noun in (*_OF_JOBS, "pipeline/", "hook/")):
+            other = self._project_for(id_) if self.owners.get(id_, own_set) != own_set else None
+            if other and not claim.covers(other) and has_moved(other, folder):
+                return claim._replace(former=other)
+        return claim
 
     def is_of_project(self, id_: str, document: Document) -> bool | None:
         """Return whether a marked definition is of a document's project, or None if it has none."""
+        project = self._project_for(id_)
+        return self.claim_for(document).covers(project) if project else None
+
+    def _project_for(self, id_: str) -> Project | None:
+        """Return the project that is recorded for a marked object."""
         with suppress(NotFound, Forbidden):
             value = self._session.client.call(Ops.get_value(PROJECTS, id_).reading(body_of))
-            if project := Project.read(value, self.mark(id_).made):
-                return self.claim_for(document).covers(project)
+            return Project.read(value, self.mark(id_).made)
         return None
 
     def _project_of(self, folder: Path) -> Project:
@@ -135,7 +150,7 @@ class Applied:
         """Return whether a mark of a document's name is from these files, or from their clone."""
         if not mark.set or document.file == "-":
             return self._covers(mark)
-        is_clone_of_named_set = is_named(mark.set) and not self._name
+        is_clone_of_named_set = is_named(mark.set) and not self.name
         may_be_own_set = is_clone_of_named_set or mark.set == self.set_for(document)
         return (may_be_own_set and _may_be_same(mark.file, document.file)) or self._covers(mark)
 
@@ -159,13 +174,13 @@ class Applied:
         """Return whether a definition comes from a document's file, in any clone."""
         if not (mark := self.mark(id_)).set:
             return False
-        are_named = bool(self._name) and is_named(mark.set)
+        are_named = bool(self.name) and is_named(mark.set)
         if are_named or (is_own := self.is_of_project(id_, document)) is None:
             return self._is_from(document, mark)
         return is_own and self.is_from_same_file(document, mark)
 
     def put(self, id_: str, made: str, document: Document) -> None:
-        """Store a mark, unless the document has no set."""
+        """Store the mark and the project of a job's spec, unless the document has no set."""
         old, set_name = self.mark(id_), self.set_for(document)
         mark = old.taken_by(set_name, absolute_path(document.file), adopts=self.adopts)._replace(
             made=made
@@ -174,6 +189,8 @@ class Applied:
             return
         if old.set != mark.set:
             self.forget(id_)  # first: two marks would be two owners
+        project = self.claim_for(document).project
+        self._session.client.call(Ops.put_value(PROJECTS, id_, body=project.value(mark.made)))
         self._session.client.call(Ops.put_value(MARKS, f"{id_}@{mark.set}", body=mark.value))
         self.owners[id_], self._marks[id_] = mark.set, mark
 
@@ -188,6 +205,8 @@ class Applied:
         if (owner := self.owners.pop(id_, None)) and not self._session.is_dry_run:
             with suppress(NotFound, Forbidden):
                 self._session.client.call(Ops.delete_value(MARKS, f"{id_}@{owner}"))
+                if id_.startswith("job/"):  # the node deletes the project of a definition
+                    self._session.client.call(Ops.delete_value(PROJECTS, id_))
 
     def dropped_jobs(self, name: str = "") -> dict[str, list[str]]:
         """Return the jobs of each marked spec that the files no longer contain."""
@@ -244,7 +263,7 @@ class Applied:
 
     def would_contain(self, file: str) -> bool:
         """Return whether the command would include a spec in this file, had nobody removed it."""
-        return self._covers(Mark(self._name or set_of([str(Path(file).parent)]), "", file))
+        return self._covers(Mark(self.name or set_of([str(Path(file).parent)]), "", file))
 
     def _has_moved(self, id_: str) -> bool:
         """Return whether a subfolder that isn't applied defines an object, or its successor."""
@@ -254,17 +273,24 @@ class Applied:
 
     def _is_own(self, id_: str) -> bool:
         owner = self.owners[id_]
-        if is_named(owner) and not self._name:
+        if is_named(owner) and not self.name:
             # Without the set's name, a file may replace its definition, but it prunes nothing.
             return bool(self.names[name_of(id_)]) and self.mark(id_).file in self._read
         # Reading a mark takes a request, so the marks of unrelated sets are skipped.
         may_be_own = owner in self._own_sets or bool(self._recursed)
-        return may_be_own and self._covers(self.mark(id_))
+        return may_be_own and self._covers(self.mark(id_)) and not self._is_of_predecessor(id_)
+
+    def _is_of_predecessor(self, id_: str) -> bool:
+        """Return whether an object is of another project that was checked out in its folder."""
+        file = self.mark(id_).file
+        if self.name or not file or not (project := self._project_for(id_)):
+            return False
+        return not Claim(self._project_of(Path(file).parent)).covers(project)
 
     @cached_property
     def _own_sets(self) -> set[str]:
-        if self._name:
-            return {self._name}
+        if self.name:
+            return {self.name}
         return self._whole_sets | {set_of([str(folder)]) for folder in self._folders}
 
     def _covers(self, mark: Mark) -> bool:
@@ -275,13 +301,13 @@ class Applied:
             return False  # its spec may only be damaged
         file = Path(mark.file)
         if mark.set not in self._own_sets:
-            return not self._name and self._is_of_deleted_subfolder(mark)
+            return not self.name and self._is_of_deleted_subfolder(mark)
         if mark.file in self._read:
             return True
         if not self._folders.isdisjoint(file.parents) and os.path.lexists(file):
             return False  # the file is there, but this command doesn't include it
         # A file that is applied by itself says nothing about the other files of its folder.
-        return bool(self._name) or mark.set in self._whole_sets
+        return bool(self.name) or mark.set in self._whole_sets
 
     def _is_of_deleted_subfolder(self, mark: Mark) -> bool:
         folder = Path(mark.file).parent

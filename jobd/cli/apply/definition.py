@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import warnings
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import Any, Final
 
 from actors.errors import Conflict
@@ -66,11 +67,16 @@ def apply_definition(
 
 def plan_definition(client: Client, marks: Applied, document: Document) -> Effect:
     """Return the effect that `apply --prune` would have on a definition."""
+    plan = partial(_send, client, Ops.plan_definition, marks, document, _offered(marks, document))
     try:
-        effect = _send(client, Ops.plan_definition, marks, document, _offered(marks, document))
+        effect = plan()
     except Conflict as conflict:  # another of the files may be about to resolve it
-        warn_about(document, Notice("taken_name", conflict.message, conflict.remedy))
-        effect = _without_conflict(client, document)
+        remedy = conflict.remedy.replace("\n", " ")
+        warn_about(document, Notice("taken_name", conflict.message, remedy))
+        try:
+            effect = plan(ignores_project=True)
+        except Conflict:
+            effect = _without_conflict(client, document)
     if kind_of(document) == "pipeline":
         note_node_warnings(document, effect["warnings"])
     return effect
@@ -134,11 +140,18 @@ def _offered(marks: Applied, document: Document) -> list[str]:
 
 
 def _send(
-    client: Client, endpoint: Endpoint, marks: Applied, document: Document, replace: list[str]
+    client: Client,
+    endpoint: Endpoint,
+    marks: Applied,
+    document: Document,
+    replace: list[str],
+    *,
+    ignores_project: bool = False,
 ) -> Effect:
     name, owner = values_of(document)["name"], marks.owner_query(document)
     asked = endpoint(name, body=document.text, replace=replace, **owner)
-    effect: Effect = client.call(asked.with_headers(project_headers(marks.claim_for(document))))
+    claim = marks.claim_for(document)._replace(adopts=ignores_project)
+    effect: Effect = client.call(asked.with_headers(project_headers(claim)))
     return effect
 
 

@@ -11,22 +11,25 @@ import hashlib
 import json
 from contextlib import suppress
 from typing import Any, Final
+from urllib.parse import urlencode
 
 from actors.errors import Forbidden
 from actors.model.mark import APPLIED_HEADER
 from actors.model.notice import Notice
+from jobd.api.base.project_header import project_headers
 from jobd.cli.apply.applied import Applied, operation_on
 from jobd.cli.apply.definition import note_node_warnings
 from jobd.cli.apply.leftovers import is_waiting, registrations, starts_job
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.output import items_of, note
-from jobd.cli.specs.documents import Document, values_of, warn_about
+from jobd.cli.specs.documents import Document, relative_paths, values_of, warn_about
 from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.operation import Operation, as_it_is, json_body
 
 _NAMESAKES: Final = 20  # the newest jobs of a name that are considered
 _CODE_KEYS: Final = ("module", "code", "modules", "files")
+_RESOLVED_KEYS: Final = ("cwd", "volumes", "placement")  # relative paths tie these to a checkout
 
 
 def mark_id(values: dict[str, Any]) -> str:
@@ -75,11 +78,24 @@ def _submit(client: Client, marks: Applied, document: Document) -> tuple[str, bo
 
 
 def _applying(endpoint: Endpoint, marks: Applied, document: Document) -> Operation[Any]:
-    """A spec succeeds the last one of its name and set, unless the files have namesakes."""
-    values = values_of(document)
-    has_namesakes = marks.names[values["name"]] > 1
-    source = _digest(values) if has_namesakes else marks.set_for(document) or "stdin"
-    return endpoint(body=_text(values)).with_headers({APPLIED_HEADER: source})
+    """A spec succeeds the last one of its name and project, unless the files have namesakes."""
+    claim, has_namesakes = marks.claim_for(document), marks.has_namesakes(document)
+    place = claim.project.repository or claim.project.folder
+    facts = {
+        "set": marks.name,
+        "relative": _relative_digest(document, place if has_namesakes else ""),
+        "namesakes": "true" if has_namesakes else "",
+    }
+    headers = project_headers(claim) | {APPLIED_HEADER: urlencode(facts)}
+    return endpoint(body=_text(values_of(document))).with_headers(headers)
+
+
+def _relative_digest(document: Document, place: str) -> str:
+    """Return the digest of a spec with its relative paths as written, or "" if it has none."""
+    written = values_of(document._replace(text=document.original or document.text))
+    if not relative_paths(written):
+        return ""
+    return _digest([place, values_of(document) | {key: written.get(key) for key in _RESOLVED_KEYS}])
 
 
 def _note_namesakes(client: Client, marks: Applied, document: Document) -> None:

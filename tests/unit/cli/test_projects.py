@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
+import subprocess
+from pathlib import Path
 
 import pytest
 
 from actors.model.project import PROJECTS
 from jobd.files.project_identity import project_of
-from tests.unit.cli.applied_folder import CRON, EVENT, Folder, job, make_clone, pipeline
+from tests.unit.cli.applied_folder import AT, CRON, EVENT, Folder, job, make_clone, pipeline
 
 BLOG, SHOP = "git@git.invalid:ann/blog.git", "git@git.invalid:ann/shop.git"
 HOURLY = {"cron": "@hourly"}
@@ -122,3 +125,70 @@ def test_a_program_replaces_other_work_only_if_it_says_so(served):
     other = job("backup", CRON) | {"cmd": "date"}
     assert served.api("POST", "/jobs", other).status == 409
     assert served.api("POST", "/jobs", other | {"ignore": ["replaced_work"]}).status == 201
+
+
+def test_prune_spares_the_project_that_was_checked_out_here_before(checkout):
+    runner = checkout("runner", BLOG)
+    runner.apply("--prune", "--yes", a=job("blog", CRON), w=job("launch", AT))
+    checkout("runner", SHOP).apply("--prune", "--yes", a=job("shop", CRON), w=None)
+    assert runner.there() == {"schedule/blog", "schedule/shop"} and runner.jobs("scheduled")
+    checkout("runner", BLOG).apply("--prune", "--yes", a=job("b", CRON))
+    assert runner.there() == {"schedule/b", "schedule/shop"} and not runner.jobs("scheduled")
+    assert len(runner.served.api("GET", f"/kv/{PROJECTS}").json["items"]) == 2
+
+
+@pytest.mark.parametrize("edit", [CRON, HOURLY, EVENT])
+@pytest.mark.parametrize("remote", ["", BLOG])
+def test_a_project_may_move(checkout, remote, edit):
+    old, new = checkout("blog", remote), checkout("blog", remote, "deploy")
+    old.apply(a=job("backup", CRON))
+    old.path.rename(new.path)
+    assert "another project" not in new.apply(a=job("backup", edit)).err
+    new.apply("--prune", "--yes", a=job("b", CRON))
+    assert new.there() == {"schedule/b"}
+
+
+@pytest.mark.parametrize("is_local", [False, True])
+def test_a_deleted_checkout_gives_nothing_to_another_repository(checkout, tmp_path, is_local):
+    remote = str(tmp_path / "blog.git") if is_local else BLOG
+    subprocess.run(["git", "init", "-q", "--bare", tmp_path / "blog.git"], check=True)
+    checkout("build-1", remote).apply(a=job("backup", CRON))
+    shutil.rmtree(tmp_path / "build-1")
+    checkout("build-2", SHOP).apply(a=job("backup", HOURLY), code=76)
+    checkout("build-3", remote, "deploy").apply(a=job("backup", HOURLY))
+
+
+def test_the_guide_says_how_to_apply_a_printed_spec(checkout, jobctl, tmp_path):
+    checkout("blog").apply(a=job("backup", CRON))
+    guide = (Path(__file__).parents[3] / "docs/guides/jobctl.md").read_text()
+    (line,) = re.findall(r"`jobctl get backup --spec.*", guide)
+    printed = jobctl("get", "backup", "--spec", code=0).text
+    (file := tmp_path / "backup.yaml").write_text(printed.replace("@daily", "@hourly"))
+    jobctl("apply", "-f", str(file), *re.findall("--adopt", line), code=0)
+
+
+@pytest.mark.parametrize(
+    ("remote", "repository"),
+    [
+        ("https://git.invalid/a/b?token=x@SECRET", "git.invalid/a/b/"),
+        ("https://ann:SECRET@git.invalid/a/b#x@SECRET/c", "git.invalid/a/b/"),
+        ("https://git.invalid?token=x@SECRET", "git.invalid/"),
+        ("ann:SECRET@git.invalid:a/b.git", "git.invalid/a/b/"),
+        ("ssh://git@[::1]:22/a/b", "[::1]/a/b/"),
+        ("hg::https://ann:SECRET@git.invalid/a/b", "git.invalid/a/b/"),
+        ("ext::sshpass -p SECRET ssh git.invalid %S a/b", ""),
+        ("ext::sshpass -p x@SECRET ssh://git.invalid/a/b", ""),
+    ],
+)
+def test_no_part_of_a_remote_gives_a_credential_away(tmp_path, remote, repository):
+    make_clone(tmp_path, remote)
+    assert project_of(tmp_path).repository == repository
+
+
+def test_diff_compares_with_another_projects_definition(checkout, jobctl):
+    checkout("blog").apply(a=job("backup", CRON))
+    (shop := checkout("shop")).write(a=job("backup", HOURLY))
+    ran = jobctl("diff", "-f", str(shop.path), code=1)
+    assert "--adopt" in ran.err and "\\u000a" not in ran.err
+    changes = [line for line in ran.text.splitlines()[2:] if line[0] in "+-"]
+    assert changes == ["-    - '@daily'", "+    - '@hourly'"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 
 import pytest
@@ -113,3 +114,59 @@ def test_a_retained_job_of_the_previous_release_counts(folder, served, code):
     expire(folder)
     folder.apply(code=76 if code else 0)
     assert folder.jobs() == []
+
+
+def version(word):
+    return MIGRATE | {"args": [word]}
+
+
+def clone(folder, name, remote="git@git.invalid:ann/shop.git"):
+    make_clone(path := folder.path.with_name(name), remote)
+    return Folder(folder.served, folder.jobctl, path)
+
+
+def test_clones_share_their_last_spec(folder):
+    other = clone(folder, "ci")
+    assert runs(folder, a=version("1"))
+    assert runs(other, a=version("2")) and runs(other, a=version("1"))
+    assert not runs(folder)
+    assert runs(other, a=version("2")) and runs(clone(folder, "new"), a=version("1"))
+
+
+def test_a_named_set_rolls_back_what_its_clone_has_applied(folder):
+    folder.apply("--set", "shop", a=version("1"))
+    assert runs(clone(folder, "ci"), a=version("2"))
+    assert folder.results(folder.apply("--set", "shop")) == ["created"]
+
+
+def test_another_projects_edit_repeats_nothing_and_hides_no_revert(folder):
+    blog = clone(folder, "blog", "git@git.invalid:ann/blog.git")
+    assert runs(folder, a=version("1")) and not runs(blog, a=version("1"))
+    end(folder)
+    expire(folder)
+    assert runs(folder, a=version("2")) and not runs(blog)
+    assert runs(folder, a=version("1"))
+
+
+def test_a_namesake_may_come_and_go(folder):
+    assert runs(folder, a=version("a")) and runs(folder, b=version("b"))
+    assert len(folder.jobs()) == 2 and not runs(folder, a=None)
+
+
+def test_each_subfolder_rolls_back_its_own_job(folder):
+    folder.apply("-R", **{"blog/a": version("blog"), "shop/a": version("1")})
+    for word in "21":
+        ran = folder.apply("-R", **{"shop/a": version(word)})
+        assert folder.results(ran) == ["unchanged", "created"]
+
+
+def test_a_relative_cwd_is_the_same_in_each_clone(folder, served, tmp_path, monkeypatch):
+    (node,) = served.api("GET", "/nodes").json["items"]
+    (run := tmp_path / "data/run").mkdir(parents=True)
+    (run / "node.json").write_text(json.dumps({"url": served.url, "node": node["id"]}))
+    monkeypatch.setenv("JOBD_DATA", str(run.parent))
+    spec = MIGRATE | {"cmd": "./mig.sh", "cwd": "."}
+    assert runs(folder, a=spec)
+    assert not runs(clone(folder, "ci"), a=spec)
+    assert runs(clone(folder, "laptop", "git@git.invalid:ann/blog.git")), "it has another script"
+    assert runs(clone(folder, "ci"), a=spec | {"cwd": "db"})
