@@ -72,7 +72,8 @@ def _in_command(placed: list[tuple[Path, str]]) -> Iterator[tuple[Path, Notice]]
             if code.get(position) == "other" and (found := _OF_JOBD.search(word)):
                 yield path, _notice(Notice, found[0], _USE_SHELL)
         elif found := _CERTAIN.search(word):
-            yield path, _notice(Refusal, found[0], _USE_SHELL)
+            may_be_line = " " in word and "script" in code.values()  # which the script may run
+            yield path, _notice(Notice if may_be_line else Refusal, found[0], _USE_SHELL)
         elif word.startswith("~/") and not (uses_ssh and before in _BEFORE_SSH_FILE):
             yield path, _notice(Refusal, "~", _USE_SHELL)
         elif not may_be_code and (found := _EXPANSION.match(_OPTION.sub("", word))):

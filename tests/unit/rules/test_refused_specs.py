@@ -8,8 +8,10 @@ import pytest
 import yaml
 
 import jobd
+from actors.core.spec.unexpanded_values import unexpanded_values
 from actors.errors import InvalidInput
 from actors.model.labels import COPY_OF
+from actors.model.notice import Notice, Refusal
 from jobd.client import Client
 from tests.unit.rules.specs import FUNCTION, HOOK, JOB, KINDS, PIPELINE, TRIGGER, pipeline
 
@@ -115,3 +117,10 @@ def test_a_client_refuses_files_that_can_t_work(served, jobctl, files, keys, cod
                 client.submit(spec)
             assert not served.api("GET", "/jobs").json["items"]
         client.submit(spec | {"ignore": [code]} if code else spec)
+
+
+def test_a_line_that_a_script_gets_as_an_argument_may_be_code():
+    job = {"cmd": "sh", "args": ["-c", 'eval "$0"', "echo $JOBD_JOB_ID"]}
+    assert [type(notice) for _, notice in unexpanded_values(job)] == [Notice]
+    job["args"][-1] = "dump-$JOBD_DATE.sql"
+    assert [type(notice) for _, notice in unexpanded_values(job)] == [Refusal]
