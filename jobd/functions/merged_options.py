@@ -23,7 +23,7 @@ def merged_options(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, 
     if isinstance(before, Mapping) and isinstance(after, Mapping):
         replaced = {rival for key, rival in _RIVALS.items() if after.get(key)}
         old["placement"] = {key: each for key, each in before.items() if key not in replaced}
-    whole = {key: new.pop(key) for key in _WHOLE if new.get(key) is not None}
+    whole = {key: new.pop(key) for key in _WHOLE if key in new}
     return _merged(old, new) | whole
 
 

@@ -23,4 +23,4 @@ def test_the_artifacts_of_a_failure_come_with_the_id_of_the_last_success(node, t
     good = project.newest_job()
     assert "instead" not in project.jobctl("run --from-job learn true").err
     project.jobctl("run --send . --name learn --get w false", code=1)
-    assert f"--from-job {good}" in project.jobctl("run --from-job learn true").err
+    assert f"--from-job {good}" in project.jobctl("run --from-job learn true", code=64).err

@@ -11,7 +11,6 @@ import shutil
 import pytest
 
 from actors import limits
-from jobd.cli.base.failure import NOT_FOUND
 from tests.integration.job_files.conftest import artifacts
 from tests.integration.node_process import until
 from tests.support.jobctl import InProcess
@@ -163,20 +162,14 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
         return node.ended(job_id)["id"]
 
     good = night("echo all > backup")
-    night("exit 3")
-    ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
-    assert "has left no artifacts (failed: exit code 3" in ran.err
-    assert f"jobctl job download {good}" in ran.err
-    half = night("echo half > backup; exit 3")
-    assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=0).err
-    night("true")
-    ran = jobctl("job", "download", "nightly", code=NOT_FOUND)
-    assert "has left no artifacts" in ran.err and f"jobctl job download {half}" in ran.err
+    for failure in ("exit 3", "echo half > backup; exit 3", "true"):
+        night(failure)
+        assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=64).err
     empty = night("true", tasks=2)
     assert "has left no artifacts" in jobctl("job", "download", empty, code=66).err
-    night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
+    partly = night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
     for _ in range(2):  # the second download finds its files in place
-        assert "no artifacts" not in jobctl("job", "download", "nightly", code=0).err
+        assert "no artifacts" not in jobctl("job", "download", partly, code=0).err
 
 
 def test_a_comparison_names_the_files_that_were_edited(jobctl, tmp_path):
@@ -203,7 +196,9 @@ def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
     failed = jobctl(*train, "false", code=1)
     assert "You already have" not in failed.err and "Downloaded" not in failed.err
     assert failed.err.count("[unwritten_artifacts]") == 1
-    evaluated = jobctl("run", "--from-job=typo-after-model", "--send=.", "true", code=0)
+    refused = jobctl("run", "--from-job=typo-after-model", "--send=.", "true", code=64)
+    newest = refused.err.rpartition("--from-job ")[2].partition("`")[0]
+    evaluated = jobctl("run", f"--from-job={newest}", "--send=.", "true", code=0)
     assert "wrote none of its artifacts" in evaluated.err
 
 

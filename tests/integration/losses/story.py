@@ -154,7 +154,7 @@ class Story:
             flags.append(f"--set=artifacts.keep={habit.chosen_days}d")
         flags += programs.words_of(habit.kind, words, fails, habit.is_costly)
         if habit.definition:
-            self._type("job", "create", habit.definition, "--set=trigger=manual", *flags)
+            self._type("job", "create", habit.definition, "--adopt", "--set=trigger=manual", *flags)
             self._type("start", habit.definition)
             self._oracle.definitions.add(habit.definition)
         else:

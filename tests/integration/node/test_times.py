@@ -35,9 +35,7 @@ def test_retries_wait_as_the_backoff_says(node: NodeProcess) -> None:
         "max_delay_ms": 300,
         "jitter": "none",
     }
-    script = (
-        "test $JOBD_ATTEMPT -ge 4; code=$?; echo $JOBD_ATTEMPT $CLOUD_RUN_TASK_ATTEMPT; exit $code"
-    )
+    script = "echo $JOBD_ATTEMPT $CLOUD_RUN_TASK_ATTEMPT; test $JOBD_ATTEMPT -ge 4"
     job_id = node.submit(shell=script, retry=retry)
     job = node.ended(job_id)
     assert (job["state"], job["attempt"], job["exit_code"]) == ("succeeded", 4, 0)
