@@ -162,9 +162,15 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
         return node.ended(job_id)["id"]
 
     good = night("echo all > backup")
-    for failure in ("exit 3", "echo half > backup; exit 3", "true"):
-        night(failure)
-        assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=64).err
+    night("exit 3")
+    ran = jobctl("job", "download", "nightly", code=66)
+    assert "has left no artifacts (failed: exit code 3" in ran.err
+    assert f"jobctl job download {good}" in ran.err
+    half = night("echo half > backup; exit 3")
+    assert f"jobctl job download {good}" in jobctl("job", "download", "nightly", code=64).err
+    night("true")
+    ran = jobctl("job", "download", "nightly", code=66)
+    assert "has left no artifacts" in ran.err and f"jobctl job download {half}" in ran.err
     empty = night("true", tasks=2)
     assert "has left no artifacts" in jobctl("job", "download", empty, code=66).err
     partly = night('[ "$JOBD_TASK_INDEX" = 0 ] || echo one > backup', tasks=2)
