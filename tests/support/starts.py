@@ -100,9 +100,12 @@ _TRIGGERS = {
     "stream": ("consumer", _consumer),
     "serve": ("server", _server),
 }
+_KINDS_OF_TRIGGER = [
+    each for each in Trigger.__struct_fields__ if not each.endswith("_ms") and each != "implied"
+]
 STARTS = {
     "hand": _submit,
-    **dict(_TRIGGERS[each] for each in Trigger.__struct_fields__ if not each.endswith("_ms")),
+    **dict(_TRIGGERS[each] for each in _KINDS_OF_TRIGGER),
     "tasks": lambda cluster, spec: _submit(cluster, spec, tasks=2, fail_fast=False),
     "with a cache": lambda cluster, spec: _submit(
         cluster, spec, cache={"ttl": "365d", "version": "1"}

@@ -23,7 +23,10 @@ def replacement_warnings(view: View, spec: JobSpec, noun: str) -> list[SpecWarni
         return []
     schedule = view.get(keys.schedule(spec.name))
     trigger = Trigger(recurrence=schedule.record.recurrence if schedule else None)
-    if not (dropped := _settings(replace(stored.record, trigger=trigger)) - _settings(spec)):
+    dropped = _settings(replace(stored.record, trigger=trigger)) - _settings(spec)
+    if (old := view.get(keys.trigger(spec.name))) and old.record.stream:
+        dropped.discard("stdin")  # a stream's job gets that unasked
+    if not dropped:
         return []
     names = ", ".join(sorted(dropped))
     text = f"this spec replaced the {noun} {spec.name}, and removed its {names}"

@@ -38,7 +38,7 @@ def outdated(engine, node, build):
     node.call("PUT", "/secrets/tags", b"jobd:secret", {"Content-Type": "application/octet-stream"})
     build(APP, 1)
     engine.move_to_registry(APP)
-    assert ended(node, **PULLED)["warning"] is None
+    ended(node, **PULLED)  # this may replace the image of an earlier test's definition
     assert ended(node, **PULLED)["warning"] is None
     old = engine.digest(APP)
     build(APP, 2)

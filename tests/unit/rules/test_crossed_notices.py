@@ -192,7 +192,7 @@ def test_every_type_cause_and_trigger_has_cases():
     assert {start.cause for start in STARTS.values()} == set(get_args(CauseKind))
     # `at` is a delay in other words, and a server is a job by hand that a request submits.
     others = {start.trigger for start in STARTS.values()} | {"at_ms", "serve"}
-    assert others - {""} == set(Trigger.__struct_fields__)
+    assert others - {""} == set(Trigger.__struct_fields__) - {"implied"}
 
 
 @pytest.fixture(params=cases(), ids=", ".join)
