@@ -228,6 +228,12 @@ class NodeProcess:
         job_id: str = made["id"]
         return job_id
 
+    def has_trigger(self, name: str) -> bool:
+        """Return whether a trigger or a server of this name exists."""
+        return any(
+            each["name"] == name for each in self.call("GET", "/triggers?limit=500")["items"]
+        )
+
     def checkpoint(self, job_id: str) -> Path:
         """Return the checkpoint directory that a job has created."""
         return self.data / f"work/{job_id}.00000.0000/checkpoint"

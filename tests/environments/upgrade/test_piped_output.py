@@ -59,6 +59,7 @@ def repeating_proxy(node):
         def do_GET(self):
             sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             path = re.sub(r"min_revision=\d+", "min_revision=1", self.path)  # it follows the node
+            path = re.sub(r"limit=50\b", "limit=500", path)  # today's jobctl asks for all items
             status, headers, body = response_to(self.command, path, sent)
             self.send_response_only(status)
             for name, value in headers:

@@ -28,8 +28,9 @@ def consume(node: NodeProcess, name: str, stream: dict[str, Any], **spec: Any) -
     stream = {"topic": name, "start_from": "earliest", "batch_timeout": "0s", **stream}
     type_ = "js" if "code" in spec else "command"
     whole = {"name": name, "type": type_, "retry": QUICK, "trigger": {"stream": stream}, **spec}
-    ignore = [*whole.get("ignore", ()), "replaced_work"]  # a test may correct its trigger
-    assert node.call("POST", "/jobs", whole | {"ignore": ignore})["defined"] == f"trigger/{name}"
+    if node.has_trigger(name):
+        whole["ignore"] = [*whole.get("ignore", ()), "replaced_work"]
+    assert node.call("POST", "/jobs", whole)["defined"] == f"trigger/{name}"
 
 
 def jobs(node: NodeProcess, name: str, state: str = "") -> list[dict[str, Any]]:

@@ -40,7 +40,8 @@ class Server(NamedTuple):
             "type": "command",
             "trigger": {"serve": serve or {}},
         }
-        wanted["ignore"] = ["replaced_work"]  # a test may correct the program
+        if self.node.has_trigger(self.name):
+            wanted["ignore"] = ["replaced_work"]
         self.node.call("POST", "/jobs", wanted | ({} if "shell" in spec else program) | spec)
         return self
 
