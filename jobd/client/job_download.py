@@ -299,13 +299,14 @@ class JobDownload:
             try:
                 yield self._open(folder["task"], folder["attempt"], artifacts=True)
             except Forbidden:
-                text = f"{whose} weren't collected, so they need the scope run"
-                self._warn_incomplete(text, "use a token with that scope")
-            else:
-                mention(f"{whose} weren't collected, so they come from the job's node")
-                if folder["was_lost"]:
-                    text = f"{whose} may be incomplete, because their attempt was lost"
-                    self._warn_incomplete(text, "check them before you use them")
+                raise Forbidden(
+                    f"{whose} weren't collected, so they need the scope run",
+                    remedy="Use a token with that scope.",
+                ) from None
+            mention(f"{whose} weren't collected, so they come from the job's node")
+            if folder["was_lost"]:
+                text = f"{whose} may be incomplete, because their attempt was lost"
+                self._warn_incomplete(text, "check them before you use them")
 
     def _kept(self) -> list[TaskFiles]:
         folders = self._folders() if self.task is None else []

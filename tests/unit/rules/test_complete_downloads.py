@@ -81,7 +81,11 @@ def test_uncollected_artifacts_may_make_a_download_incomplete(facts, away, may_r
     page, notices = {"items": folders, "unreachable": away}, []
     download = JobDownload(lambda _: page, notices.append, "id", ())
     download._open = open_folder
-    assert list(download._uncollected()) == [FILES] * may_read
+    if not may_read:
+        with pytest.raises(Forbidden, match=words):
+            list(download._uncollected())
+        return
+    assert list(download._uncollected()) == [FILES]
     assert [words in notice.text for notice in notices] == [True] * bool(words)
     assert (download._success(SUCCEEDED, FILES) is None) is bool(words)
 
