@@ -16,7 +16,7 @@ import pytest
 
 from actors.errors import ActorUnavailable, JobdError, NoQuorum, OutcomeUnknown, ReadOnly
 from jobd.cli.base.client import Client
-from jobd.cli.base.suggestions import with_options
+from jobd.cli.base.suggestions import suggest_options, with_options
 from jobd.client.endpoints import Ops
 from jobd.discovery.choice import Found
 from tests.support.jobctl import InProcess
@@ -262,6 +262,7 @@ def test_suggested_commands_name_the_chosen_context(served: Facade, jobctl: InPr
     jobctl("context", "add", "prod", served.url)
     missing = ("--token", served.token, "job", "get", "missing")
     assert "`jobctl --context prod job list" in jobctl("--context", "prod", *missing).err
+    suggest_options(context="prod")
     assert with_options("  jobctl job files 1") == "  jobctl --context prod job files 1"
     assert "--context" not in with_options("jobctl has no token; run `jobctl login`")
     jobctl("context", "use", "prod")
