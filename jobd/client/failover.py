@@ -83,8 +83,14 @@ class Nodes:
         if url not in self.roots and urlsplit(url).path:
             from jobd.transport.api_root import api_root
 
-            self.roots[url] = api_root(url, self.token, self.found.ca, timeout_s)
+            self.roots[url] = api_root(url, self.token, self.found.ca, timeout_s, self.warn_of_http)
         return self.roots.get(url, url)
+
+    def warn_of_http(self, url: str) -> None:
+        """Say once that the token is about to travel in plain text."""
+        text = f"your token travels unencrypted to {url}"
+        remedy = "Set http.public on the node, and use `jobctl invite` and `jobctl login`"
+        self.troubles.once("exposure", Notice("unencrypted_token", text, remedy))
 
     def greeting(self, place: str) -> ClientRequest | None:
         """Return the request with which to begin at a node, if any. `greeted` takes the response.

@@ -11,7 +11,6 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING, cast
 
 from actors.errors import ActorUnavailable
-from actors.model.notice import Notice
 from jobd.client.failover import Nodes
 from jobd.client.retry import HURRY_S
 from jobd.discovery.places import is_url
@@ -127,14 +126,8 @@ class Pool:
 
             timeout_s = min(timeout_s, HURRY_S)
             root = nodes.root_of(place, timeout_s)
-            opened = HttpConnection(
-                root, nodes.token, nodes.ca_for(place), nodes.local.connect_s(place, timeout_s)
-            )
-            if opened.exposes_token:
-                text = f"your token travels unencrypted to {place}"
-                remedy = "Set http.public on the node, and use `jobctl invite` and `jobctl login`"
-                nodes.troubles.once("exposure", Notice("unencrypted_token", text, remedy))
-            return opened
+            ca, connect_s = nodes.ca_for(place), nodes.local.connect_s(place, timeout_s)
+            return HttpConnection(root, nodes.token, ca, connect_s, nodes.warn_of_http)
         from actors.runtime.transport.zmq_context import ZmqContext
         from jobd.transport.connection import Connection
 

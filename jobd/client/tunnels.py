@@ -17,8 +17,8 @@ from jobd.client.retry import HURRY_S, Patience, Retry, without_waiting
 from jobd.files.transfer import in_thread
 from jobd.system.client_extras import require_package
 from jobd.tls.pinned import pinned_context
-from jobd.transport.failures import check_listener, not_connected
-from jobd.transport.http_connection import credential_of
+from jobd.transport.failures import not_connected
+from jobd.transport.http_connection import check_path, credential_of
 from jobd.tunnel.ends import End
 from jobd.tunnel.legs import Leg, opened
 from jobd.tunnel.turns import Turns
@@ -62,7 +62,7 @@ async def _dial(stack: AsyncExitStack, nodes: Nodes, url: str, request: ClientRe
         who=f"the node at {url}",
         timeout_s=HURRY_S,
         connect_s=nodes.local.connect_s(url, HURRY_S),
-        on_connected=partial(check_listener, url, nodes.token),
+        on_connected=partial(check_path, url, nodes.token, warn=nodes.warn_of_http),
     )
     try:
         return await stack.enter_async_context(dialling)

@@ -33,10 +33,17 @@ def urls_of(text: str) -> tuple[str, ...]:
     raise InvalidInput(f"{text!r} does not contain a node URL")
 
 
+def with_scheme(url: str) -> str:
+    """Complete a URL that lacks a scheme. It means HTTPS, except on loopback."""
+    if "://" in url:
+        return url
+    return f"{'http' if is_loopback(host_of(url).lower()) else 'https'}://{url}"
+
+
 def base_url(url: str) -> str:
     """Return the scheme, host, port and path that precede `/api/v1`. Raises InvalidInput."""
     try:
-        parts = urlsplit(url if "://" in url else f"http://{url}")
+        parts = urlsplit(with_scheme(url))
         is_usable = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
     except ValueError:  # its port, or the brackets of an address
         is_usable = False

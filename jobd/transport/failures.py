@@ -35,14 +35,24 @@ def unreachable(place: str, cause: str, *, maybe_executed: bool = False) -> Acto
 
 
 class Untrusted(ActorUnavailable):
-    """A node has responded with a certificate that this client rejects."""
+    """A node has responded without TLS, or with a certificate that this client rejects."""
 
 
-def not_connected(place: str, error: Exception, ca: str = "") -> ActorUnavailable:
+def not_connected(
+    place: str, error: Exception, ca: str = "", *, is_invite: bool = False
+) -> ActorUnavailable:
     """Return the error for a connection that could not be opened."""
     if code := getattr(error, "verify_code", 0):
         message = f"the connection to {place} isn't secure ({why(error)})"
         remedy = _remedy_for_certificate(code, is_pinned=bool(ca))
+        return Untrusted(message, maybe_executed=False, remedy=remedy)
+    if _lacks_tls(error) and not (ca or is_invite):  # the user has written this URL
+        message = f"the connection to {place} isn't secure ({why(error)})"
+        remedy = (
+            "A URL without a scheme means HTTPS, but a node speaks plain HTTP except at its "
+            "http.public address. Use that address, or write "
+            f"{place.replace('https', 'http', 1)} to send your token unencrypted."
+        )
         return Untrusted(message, maybe_executed=False, remedy=remedy)
     failure = unreachable(place, why(error))
     has_no_route = isinstance(error, OSError) and error.errno == errno.EHOSTUNREACH
@@ -73,8 +83,7 @@ def why(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         return _about_certificate(error.verify_code, error.verify_message)
     if isinstance(error, ssl.SSLError):
-        is_plain = getattr(error, "reason", "") in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
-        return "it doesn't speak TLS" if is_plain else "it ended the TLS connection"
+        return "it doesn't speak TLS" if _lacks_tls(error) else "it ended the TLS connection"
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
     if isinstance(error, TimeoutError):
@@ -82,6 +91,10 @@ def why(error: Exception) -> str:
     if type(error) is http.client.BadStatusLine:  # a subclass is a connection that was closed
         return "the response is not HTTP"
     return (getattr(error, "strerror", None) or "").lower() or str(error) or type(error).__name__
+
+
+def _lacks_tls(error: Exception) -> bool:
+    return getattr(error, "reason", "") in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
 
 
 def _about_certificate(code: int, message: str) -> str:

@@ -31,12 +31,18 @@ PIECE_BYTES: Final = 64 * 1024
 STREAM_SILENCE_S: Final = 45.0  # three heartbeats
 _REWRITTEN: Final = r"//|/\.\.?(?=/|$)"  # nginx normalizes a path when it removes the prefix
 _IDLE_S: Final = 4.0  # some proxies close an idle connection after 5 s
+Warn = Callable[[str], None]  # gets the URL
 
 
 class HttpConnection:
-    """An open connection. With a `ca`, TLS trusts no other CA. Raises JobdError."""
+    """An open connection. With a `ca`, TLS trusts no other CA. Raises JobdError.
 
-    def __init__(self, url: str, token: str, ca: str, timeout_s: float) -> None:
+    `warn` is called before any request if others could read the token on its way.
+    """
+
+    def __init__(
+        self, url: str, token: str, ca: str, timeout_s: float, warn: Warn = lambda _url: None
+    ) -> None:
         self.address = url
         self._prefix = urlsplit(url).path
         self._credential = credential_of(token)
@@ -49,14 +55,14 @@ class HttpConnection:
         try:
             self._http.connect()
             self._socket: socket.socket = self._http.sock
-            self.exposes_token = bool(token) and is_readable_on_the_way(self._socket)
+            peers = self._socket.getsockname()[0], self._socket.getpeername()[0]
         except (OSError, UnicodeError) as error:
             self._http.close()
             raise not_connected(url, error, ca) from None
         self.close = weakref.finalize(self, self._socket.close)
         self._used_s = time.time()  # unlike monotonic time, this passes while a laptop sleeps
         try:
-            check_listener(url, token)
+            check_path(url, token, peers, warn)
         except ActorUnavailable:
             self.close()
             raise
@@ -188,10 +194,19 @@ def credential_of(token: str) -> dict[str, str]:
     return {"Authorization": f"Bearer {token}"} if token else {}
 
 
-def is_readable_on_the_way(connection: socket.socket) -> bool:
-    """Return whether a connection leads to another machine without encryption."""
-    here, there = connection.getsockname()[0], connection.getpeername()[0]
-    return not (isinstance(connection, ssl.SSLSocket) or there == here or is_loopback(there))
+def check_path(url: str, token: str, peers: tuple[str, str], warn: Warn) -> None:
+    """Check a new connection between two IP addresses before it carries a token.
+
+    Raises ActorUnavailable if the token isn't meant for that listener.
+    """
+    check_listener(url, token)
+    if token and url.startswith("http://") and leaves_machine(*peers):
+        warn(url)
+
+
+def leaves_machine(here: str, there: str) -> bool:
+    """Return whether a connection between these IP addresses leads to another machine."""
+    return there != here and not is_loopback(there)
 
 
 def _unopened(url: str, ca: str, timeout_s: float) -> http.client.HTTPConnection:

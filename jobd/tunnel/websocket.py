@@ -173,6 +173,26 @@ class RejectedError(Exception):
         self.body = body
 
 
+class _Connector(aiohttp.TCPConnector):
+    """Lets its owner check each connection before aiohttp uses it."""
+
+    def __init__(self, check: Callable[[tuple[str, str]], None]) -> None:
+        super().__init__()
+        self._check = check
+
+    async def connect(self, *args: Any, **kwargs: Any) -> aiohttp.connector.Connection:
+        connection = await super().connect(*args, **kwargs)
+        try:
+            transport = connection.transport
+            if transport is None or not (there := transport.get_extra_info("peername")):
+                raise ConnectionResetError("it closed the connection")
+            self._check((transport.get_extra_info("sockname")[0], there[0]))
+        except BaseException:
+            connection.close()
+            raise
+        return connection
+
+
 @asynccontextmanager
 async def dial(
     address: Address,
@@ -182,16 +202,13 @@ async def dial(
     who: str,
     timeout_s: float,
     connect_s: float | None = None,
-    on_connected: Callable[[], None] = lambda: None,
+    on_connected: Callable[[tuple[str, str]], None] = lambda _peers: None,
 ) -> AsyncIterator[WebSocketLeg]:
-    """Give a new leg. `on_connected` is called before anything is sent, and may raise.
+    """Give a new leg. `on_connected` gets both IP addresses before any request, and may raise.
 
     Raises RejectedError, and OSError for a server that can't be reached or doesn't speak HTTP.
     """
     transports: list[asyncio.Transport] = []
-
-    async def connected(*_: object) -> None:
-        on_connected()
 
     async def look(
         request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
@@ -206,15 +223,13 @@ async def dial(
         return response
 
     timeout = aiohttp.ClientTimeout(connect=connect_s)
-    tracing = aiohttp.TraceConfig()
-    tracing.on_connection_create_end.append(connected)
     options = socket_options()
     if address.pinned is not None:
         options |= {"ssl": address.pinned, "server_hostname": FIXED_NAME}
         headers = {**headers, "Host": FIXED_NAME}
     async with (
         aiohttp.ClientSession(
-            middlewares=[look], trace_configs=[tracing], timeout=timeout
+            middlewares=[look], connector=_Connector(on_connected), timeout=timeout
         ) as session,
         AsyncExitStack() as stack,
     ):

@@ -160,7 +160,7 @@ def _offered_ca(url: str) -> str:
             link.request("GET", f"{PREFIX}/cluster/ca")
             body = link.getresponse().read(_CA_BYTES)
     except (OSError, UnicodeError, http.client.HTTPException) as error:
-        raise not_connected(url, error) from None
+        raise not_connected(url, error, is_invite=True) from None
     try:
         pem: str = json.loads(body)["certificate"]
         ssl.PEM_cert_to_DER_cert(pem)

@@ -20,7 +20,7 @@ from jobd.client.endpoints import Ops
 from jobd.discovery import is_loopback
 from jobd.discovery.choice import Found, Given, discover
 from jobd.discovery.contexts import Context
-from jobd.discovery.places import host_of
+from jobd.discovery.places import host_of, with_scheme
 from jobd.tls.pinned import pinned_context
 
 
@@ -52,14 +52,15 @@ def sign_in(given: Given, name: str | None, provider: str, id_token_file: str | 
 
 def _cluster(given: Given) -> Found:
     found = discover(given, os.environ)
-    is_secure = all(url.startswith("https://") or _is_local(url) for url in found.urls)
+    urls = tuple(map(with_scheme, found.urls))
+    is_secure = all(url.startswith("https://") or _is_local(url) for url in urls)
     if found.source == "default" or not is_secure:
         raise Failure(
             "signing in needs the cluster's https:// address",
             remedy="Give it as in `jobctl login --sso https://jobs.example.org:8443`.",
             exit_code=USAGE,
         )
-    return found._replace(token=None, ca=found.ca if found.urls[0].startswith("https:") else "")
+    return found._replace(urls=urls, token=None, ca=found.ca if urls[0].startswith("https:") else "")
 
 
 def _from_browser(client: Client, provider: str) -> dict[str, Any]:

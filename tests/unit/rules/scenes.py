@@ -224,7 +224,7 @@ def log_expired(desk):
 
 
 def unencrypted_token(desk):
-    desk.patch.setattr(http_connection, "is_readable_on_the_way", lambda connection: True)
+    desk.patch.setattr(http_connection, "leaves_machine", lambda here, there: True)
     return "run -d true", lambda client: client.submit(JOB | {"name": "j"})
 
 
