@@ -16,6 +16,7 @@ from stat import S_ISLNK
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.links import Links
+from actors.core.files.nesting import is_inside
 from actors.core.files.patterns import Patterns
 from actors.core.files.times import encode_times
 from actors.core.files.workspace_update import LOCAL_STATE
@@ -27,10 +28,12 @@ from actors.folders.script_modules import read_modules
 from actors.model.build import DOCKERFILE, DOCKERIGNORE, dockerfile_in_set
 from actors.model.notice import Notice
 from jobd.files.cache_files import is_news
-from jobd.files.choosing.build_context import BuildChoices, select_context
+from jobd.files.choosing.build_context import BuildChoices, named_by_build, select_context
+from jobd.files.choosing.credential_names import is_suggestive
 from jobd.files.choosing.ignore import IGNORED, JOBDIGNORE, is_never_needed
 from jobd.files.choosing.selection import Selection, is_sent_whole, select_folder, select_modules
 from jobd.files.digest_cache import DigestFile
+from jobd.files.doubtful_files import check_doubts
 from jobd.files.downloads.sent_sets import remember
 from jobd.files.large_script import with_modules_sent
 from jobd.files.local_paths import (
@@ -208,10 +211,12 @@ def _unsent_folders(job: Any, start: Path, *, is_resume: bool) -> OutputFolders:
 
 
 def _additions(job: dict[str, Any], top: Path, place: str, start: Path) -> tuple[str, ...]:
-    """Return the paths in a job's top folder that its other entries send."""
-    if place or not top.is_dir():
+    """Return the paths in one of a job's folders that its other entries send."""
+    if not top.is_dir():
         return ()
-    return tuple(inner for path, inner in located(job, start) if inner and path == top / inner)
+    prefix = f"{place}/" if place else ""
+    others = ((path, it.removeprefix(prefix)) for path, it in located(job, start))
+    return tuple(inner for path, inner in others if inner and path == top / inner)
 
 
 def _is_addition(job: dict[str, Any], path: Path, place: str, start: Path) -> bool:
@@ -306,8 +311,9 @@ def _normal(folder: str) -> str:
 
 
 def prepare(source: Source, progress: Progress | None = None) -> Prepared:
-    """Read a source and return its file set. Raises InvalidInput, TooLarge."""
+    """Read a source and return its file set. Raises InvalidInput, TooLarge, InDoubt."""
     selection = with_outputs(source.path, select(source).besides(source.additions), source.outputs)
+    _check_credentials(source, selection.found)
     if source.has_modules:
         files = ((each.path, Path(each.source)) for each in selection.found)
         list(read_modules((name, file) for name, file in files if file.is_file()))
@@ -341,6 +347,15 @@ def select(source: Source) -> Selection:
     if source.is_own_package:
         return select_modules(source.path)
     return with_linked_files(source.path, select_folder(source.path, is_whole=source.is_whole))
+
+
+def _check_credentials(source: Source, found: list[Found]) -> None:
+    if source.name or source.is_temporary or (source.is_whole and is_suggestive(source.path.name)):
+        return
+    if source.build is not None:
+        check_doubts(source.path, found, named_by_build(source.path, source.build))
+    else:
+        check_doubts(source.path, found, partial(is_inside, source.additions))
 
 
 def _notices(

@@ -35,6 +35,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "abandoned_children",
         "all_files_ignored",
         "ambiguous_filter",
+        "credentials_in_build",
         "database_copied",
         "discarded_deploy",
         "discarded_files",

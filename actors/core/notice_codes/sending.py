@@ -15,10 +15,6 @@ CODES: Final[dict[str, str]] = {
         "An env file sets a variable such as `JOBD_URL` or `JOBD_TOKEN`. It is left out, because "
         "the job has [its own node and token](python.md#child-jobs)."
     ),
-    "credentials_in_build": (
-        "The folder of a build has files that Git ignores and that look like credentials. They are "
-        "sent, and stored without encryption."
-    ),
     "credentials_in_env_file": (
         "An env file seems to contain credentials, which become a readable part of the job's spec."
     ),

@@ -60,7 +60,9 @@ def _cluster(given: Given) -> Found:
             remedy="Give it as in `jobctl login --sso https://jobs.example.org:8443`.",
             exit_code=USAGE,
         )
-    return found._replace(urls=urls, token=None, ca=found.ca if urls[0].startswith("https:") else "")
+    return found._replace(
+        urls=urls, token=None, ca=found.ca if urls[0].startswith("https:") else ""
+    )
 
 
 def _from_browser(client: Client, provider: str) -> dict[str, Any]:

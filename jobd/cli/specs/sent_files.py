@@ -20,6 +20,7 @@ from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.client.workspace_runs import Sender, with_all_sets
+from jobd.files.doubtful_files import InDoubt
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
@@ -45,6 +46,17 @@ def send_files(session: Session, spec: Any, start: Path) -> Any:
     """
     if has_local_paths(spec) or ("code" in spec and not session.inherits_code):
         _note_origin(session, sending_folder(spec, start))
+    while True:
+        try:
+            return _with_sets(session, spec, start)
+        except InDoubt as doubt:
+            if not is_attended():
+                raise
+            with transferring("files"):
+                doubt.settle(_confirm)
+
+
+def _with_sets(session: Session, spec: Any, start: Path) -> Any:
     uploads: list[_Upload] = []
     with ignoring(spec):
         with transferring("files"), collecting_facts() as facts:

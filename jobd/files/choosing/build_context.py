@@ -2,7 +2,7 @@
 
 As with Docker, only `.dockerignore` counts. Credentials, the repository's history and the downloads
 that the job finds in its workspace also stay behind, unless the Dockerfile or a line with `!` in
-`.dockerignore` names them.
+`.dockerignore` names them. `.jobdignore` only answers the question about a likely name.
 """
 
 from __future__ import annotations
@@ -10,7 +10,8 @@ from __future__ import annotations
 import os
 import posixpath
 import re
-from contextlib import suppress
+from collections.abc import Callable
+from functools import cached_property
 from itertools import filterfalse, islice
 from pathlib import Path
 from stat import S_ISLNK
@@ -22,7 +23,7 @@ from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
 from actors.folders.packing import Found, is_folder, link_of, reading, walk
 from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
-from actors.model.notice import Notice
+from jobd.files.choosing.credential_names import is_likely, is_login_file
 from jobd.files.choosing.dockerignore import DockerIgnore, matches, with_folders
 from jobd.files.choosing.ignore import (
     CREDENTIALS,
@@ -33,15 +34,12 @@ from jobd.files.choosing.ignore import (
 )
 from jobd.files.choosing.ignore_files import ignore_text
 from jobd.files.choosing.selection import Selection, check_not_home, check_sendable
-from jobd.files.sizes import some_of
 
 _ANY_NAME: Final = ".\1"  # only wildcards match it
 _HOW_TO_SEND: Final = f"`!PATH` in {DOCKERIGNORE} sends it"
 _CREDENTIALS: Final = f"{CREDENTIALS}; {_HOW_TO_SEND}"
 _HISTORY: Final = f"Git's history; `!.git` in {DOCKERIGNORE} sends it"
 _OUTER_LINK: Final = "a link that leads out of the folder"
-_ADVISED_LINES: Final = 20
-_SPECIAL: Final = re.compile(r"^[#!]|[\[*\\]")  # in a line of an ignore file
 # Installers read these without being told their names.
 _PACKAGE_LIST: Final = re.compile(r"requirements.*\.txt|pyproject\.toml|package.*\.json|.*\.lock")
 
@@ -85,33 +83,12 @@ def select_context(folder: Path, choices: BuildChoices) -> Selection:
         found = [entry for entry in found if entry.path not in unneeded]
     around = {part for path in choices.in_workspace for part in with_folders(path)[:-1]}
     found = _without_emptied(found, set(filterfalse(rules.is_needed, around)), rules.ignore)
-    exposed = _ignored_credentials(folder, found, rules)
-    return Selection(found, left_out, [_credentials_notice(exposed, rules)] if exposed else [])
+    return Selection(found, left_out, [])
 
 
-def _ignored_credentials(folder: Path, found: list[Found], rules: _Rules) -> list[str]:
-    """Return the sent paths that Git ignores, that look like credentials, and that nobody named."""
-    paths: list[str] = []
-    with suppress(InvalidInput):  # Git's rules don't decide here, so they needn't be readable
-        of_git = IgnoreRules(folder)
-        for entry in found:
-            if not of_git.hides_credentials(entry.path, is_folder(entry.stat)):
-                continue
-            is_listed = any(entry.path.startswith(f"{path}/") for path in paths)
-            if not (is_listed or rules.is_needed(entry.path)):
-                paths.append(entry.path)
-    return paths
-
-
-def _credentials_notice(paths: list[str], rules: _Rules) -> Notice:
-    lines = [f"`{_SPECIAL.sub('?', path)}`" for path in sorted(paths)[:_ADVISED_LINES]]
-    return Notice(
-        "credentials_in_build",
-        "the build is sent files that Git ignores and that look like credentials: "
-        f"{some_of(paths)}",
-        f"to leave them out, add {'the lines' if lines[1:] else 'the line'} {', '.join(lines)} "
-        f"to {rules.ignore_file}",
-    )
+def named_by_build(folder: Path, choices: BuildChoices) -> Callable[[str], bool]:
+    """Return a function that tells whether the Dockerfile or `.dockerignore` names a path."""
+    return _Rules(folder, choices).is_needed
 
 
 class _Rules:
@@ -122,7 +99,6 @@ class _Rules:
             ignore_file = folder / DOCKERIGNORE
         rules = _read(ignore_file) if ignore_file.is_file() else b""
         self.ignore = DockerIgnore(ignore_text(rules, ignore_file))
-        self.ignore_file = ignore_file.name
         self._folder = folder
         # The engine reads these files even if they are ignored, and then hides them from `COPY`.
         dockerfile = dockerfile_in_set(choices.dockerfile)
@@ -160,7 +136,7 @@ class _Rules:
             reason = self._searched[parent]
         elif name in (".git", REPLACED, LOCAL_STATE):
             reason = _HISTORY
-        elif holds_credentials(self._folder, path, is_a_folder):
+        elif self._holds_credentials(path, is_a_folder):
             reason = _CREDENTIALS
         elif is_a_folder and os.path.lexists(self._folder / path / "pyvenv.cfg"):
             reason = ENVIRONMENT  # it links to this machine's Python, which no set can hold
@@ -173,6 +149,21 @@ class _Rules:
             self._searched[path] = reason
             return ""
         return reason
+
+    def _holds_credentials(self, path: str, is_a_folder: bool) -> bool:
+        if holds_credentials(self._folder, path, is_a_folder):
+            return True
+        if not is_a_folder and is_login_file(path):
+            return not self._of_git.tracks(path)
+        return (
+            is_likely(path)
+            and self._of_git.is_doubtful(path, is_a_folder)
+            and self._of_git.declines(path, is_a_folder)
+        )
+
+    @cached_property
+    def _of_git(self) -> IgnoreRules:
+        return IgnoreRules(self._folder)
 
     def _is_named(self, path: str) -> bool:
         """A pattern such as `*.pem` names a file, but one that matches any name doesn't."""

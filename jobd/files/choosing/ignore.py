@@ -5,8 +5,7 @@ The first of these rules that applies to a path decides:
   such as `!data/**`, doesn't send credentials or files that no job needs. `!data/` also sets aside
   Git's outer rules.
 - It is left out if Git ignores it: it isn't tracked, and an ignore rule matches it or its folder.
-- It is left out if it usually holds credentials, or if no job needs it. Where Git's rules are
-  overridden, a name such as `creds.json` is enough for that.
+- It is left out if it holds credentials according to `credential_names`, or if no job needs it.
 
 Inside a repository, the ignore files above the folder count too. A repository inside the folder has
 its own tracked files and its own rules. The rules around it come after these, so that making a
@@ -27,6 +26,7 @@ from typing import Final, Literal, NamedTuple
 
 from actors.core.files.workspace_update import LOCAL_STATE, REPLACED
 from actors.model.notice import Notice
+from jobd.files.choosing.credential_names import CERTAIN, is_likely, is_login_file
 from jobd.files.choosing.ignore_files import IgnoreFile, excludes, read_ignore_file
 from jobd.files.choosing.repository import Repository, is_repository, read_repository
 
@@ -43,20 +43,7 @@ _NEVER_NEEDED: Final = re.compile(
     rf"{_HISTORY.pattern}|__pycache__|\.DS_Store|\.jobd-[0-9a-f]{{16}}\.part|{re.escape(REPLACED)}"
     rf"|{re.escape(LOCAL_STATE)}"
 )
-_CREDENTIALS: Final = re.compile(
-    r"\.env(\.(?!(example|sample|template)$).+)?|\.envrc|\.netrc|\.npmrc|\.pypirc|\.git-credentials"
-    r"|\.ssh|\.aws|\.gnupg|\.kube|id_(rsa|dsa|ecdsa|ed25519)|.+\.(pem|key|p12|pfx|curve|token)",
-    re.IGNORECASE,
-)
-_PRIVATE: Final = re.compile(
-    rf"{re.escape(LOCAL_STATE)}|{_HISTORY.pattern}|(?i:{_CREDENTIALS.pattern})"
-)
-_LIKELY_CREDENTIALS: Final = re.compile(
-    r"(.*[._-])?(creds|credentials?|secrets?|client_secret.*|passwords?|token|api[_-]?keys?"
-    r"|service[_-]?account)(\.(json|ya?ml|toml|ini|cfg|conf|txt|env))?",
-    re.IGNORECASE,
-)
-_LOGIN_FILES: Final = re.compile(r".+\.env|rclone\.conf|kaggle\.json|\.pgpass|\.s3cfg", re.I)
+_PRIVATE: Final = re.compile(rf"{re.escape(LOCAL_STATE)}|{_HISTORY.pattern}|(?i:{CERTAIN.pattern})")
 _ANY_NAME: Final = "\1" * 8  # only wildcards match it
 
 # Which patterns of the folders above apply. `specific` omits those for all contents, as `data/*`,
@@ -72,7 +59,6 @@ class _Rules(NamedTuple):
     repository: Repository | None = None
     start: int = 0  # the index in a path at which the repository's own paths begin
     is_ignored: bool = False  # Git ignores the folder, so it lists only the tracked files there
-    is_overridden: bool = False  # Git ignores the contents, which are sent nevertheless
 
 
 class IgnoreRules:
@@ -96,7 +82,7 @@ class IgnoreRules:
         """Return why a path in the folder is left out, or an empty text if it is sent."""
         path = "/".join((*self._names, path))
         rules = self._rules_in(path.rpartition("/")[0])
-        chosen = excludes(rules.of_jobd, _spelled(path), is_folder)
+        chosen = excludes(rules.of_jobd, spelled(path), is_folder)
         if chosen or (chosen is None and asks_git and self._git_ignores(rules, path, is_folder)):
             return IGNORED
         if reason := self._default_reason(rules, path, is_folder):
@@ -143,18 +129,34 @@ class IgnoreRules:
         own = self._rules_in("/".join(self._names))
         return self._rules_in(parent).repository is not own.repository
 
-    def hides_credentials(self, path: str, is_folder: bool) -> bool:
-        """Return whether Git ignores a path whose name suggests credentials. This is a guess."""
+    def tracks(self, path: str) -> bool:
+        """Return whether Git tracks a file."""
         path = "/".join((*self._names, path))
-        parent, _, name = path.rpartition("/")
-        if not (_LIKELY_CREDENTIALS.fullmatch(name) or _LOGIN_FILES.fullmatch(name)):
+        return self._is_tracked(self._rules_in(path.rpartition("/")[0]), path, False)
+
+    def is_doubtful(self, path: str, is_folder: bool) -> bool:
+        """Return whether a path has a likely name for credentials, and Git doesn't track it.
+
+        A folder such as `src/token` is ordinary, unless Git ignores it by its own name.
+        """
+        if not is_likely(path):
             return False
-        if not {"node_modules", "site-packages"}.isdisjoint(parent.split("/")):
-            return False
-        rules = self._rules_in(parent)
-        if is_folder and rules.is_ignored:  # Git ignores it for another reason than its name
-            return False
-        return self._git_ignores(rules, path, is_folder)
+        if not is_folder:
+            return not self.tracks(path)
+        path = "/".join((*self._names, path))
+        rules = self._rules_in(path.rpartition("/")[0])
+        return not rules.is_ignored and self._git_ignores(rules, path, True)
+
+    def asks_for(self, path: str, is_folder: bool) -> bool:
+        """Return whether `.jobdignore` sends a path, with a pattern that no ordinary name fits."""
+        path = "/".join((*self._names, path))
+        return _is_asked_for(self._rules_in(path.rpartition("/")[0]), path, is_folder)
+
+    def declines(self, path: str, is_folder: bool) -> bool:
+        """Return whether `.jobdignore` has a pattern that leaves out this very path."""
+        path = "/".join((*self._names, path))
+        rules = self._rules_in(path.rpartition("/")[0])
+        return bool(excludes(rules.of_jobd, spelled(path), is_folder))
 
     def _default_reason(self, rules: _Rules, path: str, is_folder: bool) -> str:
         name = path.rpartition("/")[2]
@@ -162,10 +164,8 @@ class IgnoreRules:
             return IGNORED
         if holds_credentials(self._top, path, is_folder):
             return CREDENTIALS
-        if is_folder or not _LIKELY_CREDENTIALS.fullmatch(name):
-            return ""
-        as_git = rules._replace(is_ignored=rules.is_ignored or rules.is_overridden)
-        return CREDENTIALS if self._git_ignores(as_git, path, is_folder) else ""
+        is_login = not is_folder and is_login_file(path)
+        return CREDENTIALS if is_login and not self._is_tracked(rules, path, False) else ""
 
     def _git_ignores(self, rules: _Rules, path: str, is_folder: bool) -> bool:
         is_tracked = self._is_tracked(rules, path, is_folder)
@@ -179,7 +179,7 @@ class IgnoreRules:
         return name == "node_modules" or self._has(path, "pyvenv.cfg", "conda-meta")
 
     def _is_tracked(self, rules: _Rules, path: str, is_folder: bool) -> bool:
-        repository, own = rules.repository, _spelled(path)[rules.start :]
+        repository, own = rules.repository, spelled(path)[rules.start :]
         if repository is None:
             return False
         if not is_folder:
@@ -189,18 +189,18 @@ class IgnoreRules:
     def _lift_exclusions(self, above: Above) -> None:
         """Set aside the patterns that exclude the folder itself, because the user has named it."""
         folders = list(accumulate(self._names, "{}/{}".format))
-        spelled = [_spelled(each) for each in folders]
+        in_git = [spelled(each) for each in folders]
         for folder in folders:  # from the top, which keeps the recursion shallow
             rules = self._rules_in(folder)
         outer = [self._rules_in(each).of_jobd for each in ("", *folders[:-1])]
-        if any(excludes(files, path, True) for files, path in zip(outer, spelled, strict=True)):
-            of_jobd = [file.without_exclusions_of(spelled) for file in rules.of_jobd]
+        if any(excludes(files, path, True) for files, path in zip(outer, in_git, strict=True)):
+            of_jobd = [file.without_exclusions_of(in_git) for file in rules.of_jobd]
             rules = rules._replace(of_jobd=of_jobd)
         if above != "all":
-            rules = _without_outer_patterns(rules, spelled, above)
+            rules = _without_outer_patterns(rules, in_git, above)
         elif rules.is_ignored and not self._is_tracked(rules, folder, True):
-            of_git = [file.without_exclusions_of(spelled) for file in rules.of_git]
-            rules = rules._replace(of_git=of_git, is_ignored=False, is_overridden=True)
+            of_git = [file.without_exclusions_of(in_git) for file in rules.of_git]
+            rules = rules._replace(of_git=of_git, is_ignored=False)
         self._rules[folder] = rules
 
     def _rules_in(self, folder: str) -> _Rules:
@@ -211,7 +211,7 @@ class IgnoreRules:
     def _read_rules(self, folder: str) -> _Rules:
         place, start, rules = self._top / folder, 0, _Rules([], [])
         if folder:
-            start, rules = len(_spelled(folder)) + 1, self._rules_in(folder.rpartition("/")[0])
+            start, rules = len(spelled(folder)) + 1, self._rules_in(folder.rpartition("/")[0])
             rules = _inherited(rules, folder)
         files = [place / GITIGNORE]
         if is_repository(place):
@@ -229,15 +229,14 @@ class IgnoreRules:
 
 def holds_credentials(top: Path, path: str, is_folder: bool) -> bool:
     """Return whether a path below `top` usually holds credentials."""
-    if _CREDENTIALS.fullmatch(path.rpartition("/")[2]):
+    if CERTAIN.fullmatch(path.rpartition("/")[2]):
         return True
     return is_folder and os.path.lexists(top / path / "admin.token")  # a node's data directory
 
 
 def is_in_credentials(path: Path) -> bool:
     """Return whether the names in a path outside any project suggest credentials."""
-    is_likely = _LIKELY_CREDENTIALS.fullmatch(path.name) or _LOGIN_FILES.fullmatch(path.name)
-    return bool(is_likely) or any(map(_CREDENTIALS.fullmatch, path.parts))
+    return is_login_file(path.name) or any(map(CERTAIN.fullmatch, path.parts))
 
 
 def is_never_needed(path: str) -> bool:
@@ -259,13 +258,13 @@ _private_part_of_folder: Final = lru_cache(maxsize=256)(private_part)
 
 def _inherited(rules: _Rules, folder: str) -> _Rules:
     """Return the rules that a folder gets from the folder around it."""
-    is_excluded, spelled = _git_excludes(rules, folder, True), _spelled(folder)
-    if excludes(rules.of_jobd, spelled, True) is not False:
+    is_excluded, in_git = _git_excludes(rules, folder, True), spelled(folder)
+    if excludes(rules.of_jobd, in_git, True) is not False:
         return rules._replace(is_ignored=is_excluded)
-    others = [file.without_inclusions_of([spelled]) for file in rules.of_jobd]
-    if excludes(others, spelled, True):  # as after `/*`, the `!` only undoes that exclusion
-        return rules._replace(is_ignored=False, is_overridden=rules.is_overridden or is_excluded)
-    return rules._replace(of_git=[], is_ignored=False, is_overridden=True)
+    others = [file.without_inclusions_of([in_git]) for file in rules.of_jobd]
+    if excludes(others, in_git, True):  # as after `/*`, the `!` only undoes that exclusion
+        return rules._replace(is_ignored=False)
+    return rules._replace(of_git=[], is_ignored=False)
 
 
 def _without_outer_patterns(rules: _Rules, folders: list[str], above: Above) -> _Rules:
@@ -278,22 +277,23 @@ def _without_outer_patterns(rules: _Rules, folders: list[str], above: Above) -> 
         return own + [file.without_exclusions_of(whole) for file in outer]
 
     of_jobd, of_git = lifted(rules.of_jobd, True), lifted(rules.of_git, above == "specific")
-    return rules._replace(of_jobd=of_jobd, of_git=of_git, is_ignored=False, is_overridden=True)
+    return rules._replace(of_jobd=of_jobd, of_git=of_git, is_ignored=False)
 
 
 def _is_asked_for(rules: _Rules, path: str, is_folder: bool) -> bool:
     """Return whether `.jobdignore` sends a path with a pattern that matches no ordinary name."""
-    folder, name = posixpath.split(path := _spelled(path))
+    folder, name = posixpath.split(path := spelled(path))
     names = (f".{_ANY_NAME}", _ANY_NAME + posixpath.splitext(name)[1])
-    ordinary = [posixpath.join(folder, each) for each in names if not _CREDENTIALS.fullmatch(each)]
+    usual = (each for each in names if not (CERTAIN.fullmatch(each) or is_login_file(each)))
+    ordinary = [posixpath.join(folder, each) for each in usual]
     specific = [file.without_inclusions_of(ordinary) for file in rules.of_jobd]
     return excludes(specific, path, is_folder) is False
 
 
 def _git_excludes(rules: _Rules, path: str, is_folder: bool) -> bool:
-    return rules.is_ignored or bool(excludes(rules.of_git, _spelled(path), is_folder))
+    return rules.is_ignored or bool(excludes(rules.of_git, spelled(path), is_folder))
 
 
-def _spelled(path: str) -> str:
+def spelled(path: str) -> str:
     """Return a path as Git spells it. On macOS, Git composes the accents in file names."""
     return unicodedata.normalize("NFC", path) if sys.platform == "darwin" else path

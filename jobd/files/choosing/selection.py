@@ -20,7 +20,6 @@ from actors.errors import InvalidInput, TooLarge
 from actors.folders.packing import Found, is_folder, walk
 from actors.model.notice import Notice
 from jobd.files.choosing.ignore import (
-    CREDENTIALS,
     ENVIRONMENT,
     GITIGNORE,
     IGNORED,
@@ -139,9 +138,8 @@ def _select_whole(folder: Path) -> Selection:
         if (reason := usual.reason_to_leave_out(path, is_a_folder)) != IGNORED:
             return reason
         asks_git = usual.is_in_inner_repository(path)
-        if reason := lifted().reason_to_leave_out(path, is_a_folder, asks_git=asks_git):
-            return IGNORED if reason == ENVIRONMENT else reason
-        return CREDENTIALS if usual.hides_credentials(path, is_a_folder) else ""
+        reason = lifted().reason_to_leave_out(path, is_a_folder, asks_git=asks_git)
+        return IGNORED if reason == ENVIRONMENT else reason
 
     return _select(folder, usual, reason_for)
 

@@ -86,9 +86,7 @@ class ProjectPaths:
 
     def _reason(self, path: str, is_a_folder: bool) -> str:
         outside = self._outside.get(innermost(path, self._outside))
-        if (outside and is_in_credentials(outside)) or self._rules.hides_credentials(
-            path, is_a_folder
-        ):
+        if outside and is_in_credentials(outside):
             return CREDENTIALS
         return self._rules.reason_to_withhold(path, is_a_folder)
 

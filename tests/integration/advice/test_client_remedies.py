@@ -31,7 +31,7 @@ from tests.integration.advice.quick_reader import (
     spec,
     spec_of_newest,
 )
-from tests.integration.advice.reader import Screen, command, flags, setting
+from tests.integration.advice.reader import Screen, command, flags
 from tests.unit.cli.conftest import jobctl, served
 from tests.unit.rules import scenes
 from tests.unit.rules.work import cannot_move
@@ -46,11 +46,6 @@ def test_connection_in_env_file(reader, served, spec, follow):
     spec(f"name: a\ntype: python\nmodule: a.py\n{ELSEWHERE}env_file: e")
     other = f"environment: {{JOBD_URL: '{served.url}'}}"
     follow(SUBMIT, editing("JOBD_URL in `environment`", "env_file: e", other))
-
-
-def test_credentials_in_build(reader, follow):
-    reader.write({"Dockerfile": "FROM a", ".gitignore": "prod.env", "prod.env": ""})
-    follow("jobctl run -d --build .", setting("prod.env", ".dockerignore"))
 
 
 def test_credentials_not_sent(reader, spec, follow):

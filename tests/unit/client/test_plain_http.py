@@ -32,6 +32,7 @@ def far(monkeypatch, tmp_path, capfdbinary, caplog):
 
     `heard` has each request, and whether the user had been warned when it arrived.
     """
+
     class Handler(socketserver.BaseRequestHandler):
         def handle(self):
             request = self.request.recv(65_536)
@@ -40,7 +41,9 @@ def far(monkeypatch, tmp_path, capfdbinary, caplog):
             self.request.sendall(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 2\r\n\r\n{}")
 
     resolve = socket.getaddrinfo
-    monkeypatch.setattr(socket, "getaddrinfo", lambda _, *rest, **more: resolve(ADDRESS, *rest, **more))
+    monkeypatch.setattr(
+        socket, "getaddrinfo", lambda _, *rest, **more: resolve(ADDRESS, *rest, **more)
+    )
     monkeypatch.setattr(http_connection, "is_loopback", lambda host: False)
     with socketserver.TCPServer((ADDRESS, 0), Handler) as server:
         server.heard, server.place = [], f"{HOST}:{server.server_address[1]}"
@@ -121,7 +124,10 @@ def test_a_job_does_not_wait_for_a_node_to_learn_tls(far, monkeypatch):
     ("url", "scheme"),
     [
         *((url, "http") for url in ("localhost:1", "LOCALHOST", "127.0.0.2:1", "[::1]:1/jobd")),
-        *((url, "https") for url in ("a.example", "10.0.0.1:1", "[fd00::1]:1", "127.0.0.1.example")),
+        *(
+            (url, "https")
+            for url in ("a.example", "10.0.0.1:1", "[fd00::1]:1", "127.0.0.1.example")
+        ),
     ],
 )
 def test_only_loopback_means_plain_http(url, scheme):

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
 from actors.errors import InvalidInput
@@ -126,21 +124,6 @@ def test_a_link_out_of_the_folder_stops_only_a_build_that_names_it(folder):
 
 def prepared(folder):
     return with_sets({"type": "container", "build": "."}, folder, prepare)["build"]["set"]
-
-
-def test_ignored_credentials_are_sent_with_a_notice_whose_lines_leave_them_out(folder):
-    private = {"service-account.json", "secrets/a", "a/hf_token.txt", "prod.env", "rclone.conf"}
-    private |= {"#[1]_token.txt"}
-    harmless = {"data/a.csv", "data/token/a", "node_modules/a/token.json", "named_token.txt"}
-    write(folder, dict.fromkeys(private | harmless | {"not_ignored_token.txt"}, ""))
-    write(folder, {".gitignore": "/*\n!not_*", "Dockerfile": "COPY . .\nCOPY named_token.txt /"})
-    before = sent(folder)
-    assert private <= before
-    (notice,) = prepared(folder).notices
-    assert notice.code == "credentials_in_build"
-    write(folder, {".dockerignore": "\n".join(re.findall("`(.+?)`", notice.remedy))})
-    assert before - sent(folder) == private | {"secrets"}
-    assert not prepared(folder).notices
 
 
 def test_the_repository_is_listed_as_left_out_once_for_each_dockerfile(folder):

@@ -1,0 +1,139 @@
+"""Credentials stay at home, and JobD asks about a file whose name only suggests them."""
+
+from __future__ import annotations
+
+import io
+import re
+from pathlib import Path
+
+import pytest
+
+from jobd.client import Client
+from jobd.files.answers import Unanswered
+from jobd.files.sources import prepare, with_sets
+from tests.unit.files.local_files import landed, write
+from tests.unit.files.repositories import commit, needs_git, repository
+
+EXACT = {"prod.env", "credentials.json", "token.json", "kaggle.json", "rclone.conf", ".pgpass"}
+EXACT |= {".streamlit/secrets.toml"}
+LIKELY = ["id_to_token.json", "a/creds.yaml", "#[1] *_token.txt", "client_secret_1.apps.json"]
+# From the layouts of Hugging Face models, Django, Flask, Node.js, Rails, Helm and Go.
+ORDINARY = """
+    tokenizer.json tokenizer_config.json tokenizer.model added_tokens.json special_tokens_map.json
+    tokens.txt vocab.txt token_counts.csv token2id.json token_ids.npy secrets.py client_secret.py
+    credentials.py tokens.py password_reset.html passwords.csv .env.example example.env
+    templates/registration/password_reset_subject.txt app/templates/email/reset_password.txt
+    auth/common-passwords.txt.gz rest_framework/authtoken/models.py package-lock.json next-env.d.ts
+    src/token/index.ts app/reset-password/page.tsx locales/en/password.json design-tokens.json
+    messages/de/forgot-password.json config/credentials.yml.enc chart/templates/secret.yaml
+    k8s/service-account.yaml .github/workflows/rotate-secrets.yml secrets.example.json token/token.go
+    secrets/__init__.py .secrets.baseline
+""".split()  # noqa: SIM905 - a list would take forty lines
+DOCKERFILE = {"Dockerfile": "FROM a\nCOPY . ."}
+
+
+def built(top):
+    def paths(source):
+        return [entry.path for entry in prepare(source).packed.entries if entry.kind == "file"]
+
+    return with_sets({"type": "container", "build": "."}, top, paths)["build"]["set"]
+
+
+def sent(top):
+    return landed({"files": ["."]}, top)
+
+
+def named(top):
+    return [path.removeprefix("top/") for path in landed({"files": ["top"]}, top.parent)]
+
+
+WAYS = pytest.mark.parametrize("way", [sent, named, built])
+
+
+@pytest.fixture
+def top(tmp_path):
+    write(tmp_path / "top", DOCKERFILE)
+    return tmp_path / "top"
+
+
+def answer(refusal, index):
+    *lines, file = re.findall("`(.+?)`", refusal.lines[index])
+    with Path(file).open("a") as opened:
+        opened.writelines(f"{line}\n" for line in lines)
+
+
+@WAYS
+def test_exact_names_stay_behind_unless_git_tracks_them(top, way):
+    write(top, dict.fromkeys({*EXACT, ".env"}, "1"))
+    assert way(top) == ["Dockerfile"]
+
+
+@needs_git
+@WAYS
+def test_of_the_tracked_files_only_the_certain_names_stay_behind(top, way):
+    commit(repository(top, dict.fromkeys({*EXACT, *LIKELY, ".env", "a.pem"}, "1")), ".")
+    assert set(way(top)) == {*EXACT, *LIKELY, "Dockerfile"}
+
+
+@WAYS
+def test_ordinary_projects_meet_no_question(top, way):
+    write(top, dict.fromkeys(ORDINARY, "1"))
+    assert set(way(top)) == {*ORDINARY, "Dockerfile"}
+
+
+@WAYS
+@pytest.mark.parametrize("is_sent", [True, False])
+def test_a_likely_name_is_refused_with_a_line_for_each_answer(top, way, is_sent):
+    write(top, dict.fromkeys(LIKELY, "1"))
+    with pytest.raises(Unanswered, match="id_to_token") as refused:
+        way(top)
+    answer(refused.value, 0 if is_sent else 1)
+    assert set(way(top)) - {"Dockerfile", ".jobdignore"} == (set(LIKELY) if is_sent else set())
+
+
+@pytest.mark.parametrize("way", [named, built])
+@pytest.mark.parametrize("path", ["id_to_token.json", "secrets/db_password.txt"])
+def test_ignoring_a_likely_name_in_git_is_no_answer_where_git_does_not_decide(top, way, path):
+    write(top, {".gitignore": "*.json\nsecrets/", path: "1"})
+    with pytest.raises(Unanswered) as refused:
+        way(top)
+    answer(refused.value, 0)
+    assert path in way(top)
+
+
+def test_a_file_that_you_name_is_sent(top):
+    write(top, {"a/creds.json": "1", "a/token.json": "1", "secrets/db_password": "1"})
+    files = ["a/creds.json", "a/token.json"]
+    assert set(files) <= set(landed({"files": ["a", *files]}, top))
+    assert landed({"files": ["secrets"]}, top) == ["secrets/db_password"]
+    write(top, {"Dockerfile": "COPY a/creds.json a/token.json secrets /"})
+    assert {*files, "secrets/db_password"} <= set(built(top))
+
+
+def test_a_job_is_not_asked_about_the_files_that_it_got(top, monkeypatch):
+    write(top, {"creds.json": "1"})
+    monkeypatch.setenv("JOBD_JOB_ID", "0" * 26)
+    assert "creds.json" in sent(top)
+
+
+def test_a_program_is_refused(top, served, monkeypatch):
+    write(top, {"creds.json": "1"})
+    monkeypatch.chdir(top)
+    with Client(served.url, token=served.token) as client, pytest.raises(Unanswered):
+        client.submit({"name": "a", "type": "command", "cmd": "true", "project": "."})
+
+
+@pytest.mark.parametrize("option", ["--send", "--project", "--workspace"])
+def test_a_terminal_asks_once(top, jobctl, monkeypatch, option):
+    write(
+        top, {"creds.json": "1", "id_to_token.json": "1", ".jobdignore": "*.log".encode("utf-16")}
+    )
+    monkeypatch.chdir(top)
+    run = ("run", "-d", option, ".", "--", "true")
+    refusal = jobctl(*run)
+    assert refusal.code and "`!/creds.json`" in refusal.err.splitlines()[1]
+    monkeypatch.setattr("jobd.cli.specs.sent_files.is_attended", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\ny\n"))
+    jobctl(*run, code=0)
+    assert "credentials" not in jobctl(*run, code=0).err
+    assert (top / ".jobdignore").read_text() == "*.log\n/creds.json\n!/id_to_token.json\n"
