@@ -26,8 +26,8 @@ ORDINARY = """
     auth/common-passwords.txt.gz rest_framework/authtoken/models.py package-lock.json next-env.d.ts
     src/token/index.ts app/reset-password/page.tsx locales/en/password.json design-tokens.json
     messages/de/forgot-password.json config/credentials.yml.enc chart/templates/secret.yaml
-    k8s/service-account.yaml .github/workflows/rotate-secrets.yml secrets.example.json token/token.go
-    secrets/__init__.py .secrets.baseline
+    k8s/service-account.yaml .github/workflows/rotate-secrets.yml secrets.example.json
+    token/token.go secrets/__init__.py .secrets.baseline
 """.split()  # noqa: SIM905 - a list would take forty lines
 DOCKERFILE = {"Dockerfile": "FROM a\nCOPY . ."}
 
@@ -117,7 +117,7 @@ def test_a_job_is_not_asked_about_the_files_that_it_got(top, monkeypatch):
 
 
 def test_a_program_is_refused(top, served, monkeypatch):
-    write(top, {"creds.json": "1"})
+    write(top, {"creds.json": "1", "requirements.txt": ""})
     monkeypatch.chdir(top)
     with Client(served.url, token=served.token) as client, pytest.raises(Unanswered):
         client.submit({"name": "a", "type": "command", "cmd": "true", "project": "."})
@@ -128,6 +128,7 @@ def test_a_terminal_asks_once(top, jobctl, monkeypatch, option):
     write(
         top, {"creds.json": "1", "id_to_token.json": "1", ".jobdignore": "*.log".encode("utf-16")}
     )
+    write(top, {"requirements.txt": ""})
     monkeypatch.chdir(top)
     run = ("run", "-d", option, ".", "--", "true")
     refusal = jobctl(*run)

@@ -29,7 +29,7 @@ def home(tmp_path, monkeypatch):
 
 @pytest.fixture
 def top(tmp_path):
-    return repository(tmp_path / "top", {"exp/train.py": "", "exp/creds.json": ""})
+    return repository(tmp_path / "top", {"exp/train.py": "", "exp/local.json": ""})
 
 
 @pytest.fixture(params=["with Git", "without Git"])
@@ -96,24 +96,24 @@ def test_random_repositories_are_sent_as_git_lists_them(tmp_path, home, monkeypa
 @pytest.mark.parametrize(
     "rules",
     [
-        {"top/.gitignore": "creds.json"},
+        {"top/.gitignore": "local.json"},
         {"top/.gitignore": "/exp/*.json"},
-        {"top/.jobdignore": "creds.json"},
-        {"top/.git/info/exclude": "creds.json"},
-        {"home/.config/git/ignore": "creds.json"},
-        {"home/.gitconfig": "[core]\nexcludesFile = ~/mine", "home/mine": "creds.json"},
-        {"home/.gitconfig": "[core]\nexcludesFile = mine", "top/mine": "creds.json"},
+        {"top/.jobdignore": "local.json"},
+        {"top/.git/info/exclude": "local.json"},
+        {"home/.config/git/ignore": "local.json"},
+        {"home/.gitconfig": "[core]\nexcludesFile = ~/mine", "home/mine": "local.json"},
+        {"home/.gitconfig": "[core]\nexcludesFile = mine", "top/mine": "local.json"},
         {
             "home/.gitconfig": '[includeIf "gitdir:top/"]\npath = work',
             "home/work": "[core]\nexcludesFile = ~/mine",
-            "home/mine": "creds.json",
+            "home/mine": "local.json",
         },
     ],
 )
 def test_rules_outside_of_the_folder_apply(top, either_way, rules):
     write(top.parent, rules)
     assert sent(top / "exp") == ["train.py"]
-    assert select_folder(top / "exp").left_out == {"ignored": ["creds.json"]}
+    assert select_folder(top / "exp").left_out == {"ignored": ["local.json"]}
 
 
 @pytest.mark.parametrize("index", ["--no-split-index", "--split-index", "--index-version=4"])
@@ -142,7 +142,7 @@ def test_a_worktree_has_the_rules_of_its_repository_and_its_own_index(top, tmp_p
 
 @pytest.mark.parametrize("is_submodule", [True, False])
 def test_a_repository_inside_has_its_own_rules_and_tracked_files(top, either_way, is_submodule):
-    files = {"kept.json": "", "new": "", "private": "", "creds.json": ""}
+    files = {"kept.json": "", "new": "", "private": "", "local.json": ""}
     inner = repository(top / "lib", files)
     commit(inner, "kept.json")
     write(top, {"lib/.git/info/exclude": "private", ".gitignore": "*.json"})
@@ -160,9 +160,10 @@ def test_jobdignore_and_the_rule_for_credentials_apply_to_tracked_files(top):
 
 
 def test_other_rules_still_apply_in_an_ignored_folder_that_is_asked_for(top):
-    write(top, {".git/info/exclude": "exp/\ncreds.json"})
+    write(top, {".git/info/exclude": "exp/\nlocal.json"})
     assert sent(top) == []
     assert sent(top / "exp") == ["train.py"]
+    (top / "exp/local.json").rename(top / "exp/token.json")
     write(top, {".jobdignore": "!exp/"})
     assert sent(top) == [".jobdignore", "exp/train.py"]
 
@@ -178,7 +179,7 @@ def test_empty_folders_are_sent(top):
 
 
 def test_the_variables_of_a_git_hook_do_not_select_another_repository(top, tmp_path, monkeypatch):
-    other = repository(tmp_path / "other", {"exp/creds.json": ""})
+    other = repository(tmp_path / "other", {"exp/local.json": ""})
     commit(other, "exp")
     write(top, {".gitignore": "*.json"})
     monkeypatch.setenv("GIT_DIR", str(other / ".git"))
@@ -234,7 +235,7 @@ def test_nothing_is_sent_if_an_ignore_file_is_out_of_reach(top):
 @pytest.mark.parametrize("marker", ["pyvenv.cfg", "conda-meta/history"])
 def test_an_environment_is_refused_only_if_its_files_would_be_sent(top, marker):
     write(top / ".venv", {marker: "", "lib/a.py": "", ".gitignore": "*"})
-    assert sent(top) == ["exp/creds.json", "exp/train.py"]
+    assert sent(top) == ["exp/local.json", "exp/train.py"]
     assert sorted(select_folder(top).left_out["ignored"]) == [".git/", ".venv/"]
     commit(top, ".venv/lib/a.py")
     with pytest.raises(InvalidInput, match="installed packages"):
@@ -263,14 +264,14 @@ def test_a_folder_of_which_git_lists_some_files_is_sent_as_git_lists_it(top):
 
 
 def test_a_folder_that_rules_above_it_would_leave_empty_is_sent_without_credentials(top):
-    write(top, {".gitignore": "*.csv\n*.json", "data/d/a.csv": "", "data/creds.json": ""})
+    write(top, {".gitignore": "*.csv\n*.json", "data/d/a.csv": "", "data/token.json": ""})
     assert sent(top / "data") == ["d/a.csv"]
 
 
 @pytest.mark.parametrize("rules", [".gitignore", "photos/.gitignore"])
 @pytest.mark.parametrize("others", [[], ["."]])
 def test_a_named_folder_brings_its_ignored_files(top, rules, others):
-    private = [".env", "creds.json", "prod.env", "venv/pyvenv.cfg", "node_modules/a.js", "a.raw"]
+    private = [".env", "token.json", "prod.env", "venv/pyvenv.cfg", "node_modules/a.js", "a.raw"]
     write(top / "photos", dict.fromkeys(["a.png", "b.jpg", "old/c.jpg", *private], ""))
     write(top, {rules: ".*\n*.jpg\n*.json\n*.env\nvenv\nnode_modules", ".jobdignore": "*.raw"})
     arrived = {*landed({"files": [*others, "photos"]}, top)} - {rules}
@@ -306,12 +307,12 @@ def test_the_folder_in_which_you_work_keeps_its_rules(top, folder):
 
 @pytest.mark.parametrize("rule", ["!data/**", "!*", "!*.*", "!data/*.json\n!*.csv\n!.*"])
 def test_a_broad_pattern_sends_no_credentials(top, rule):
-    private = ["data/.env", "data/a.pem", "data/creds.json", "data/.ssh/config", "data/x/.hg/hgrc"]
+    private = ["data/.env", "data/a.pem", "data/token.json", "data/.ssh/config", "data/x/.hg/hgrc"]
     wanted = ["data/a.csv", "data/tokenizer.json"]
     write(top, dict.fromkeys(private + wanted, "") | {".gitignore": "*.json\n*.csv\n.env"})
     write(top, {".jobdignore": rule})
     assert [path for path in sent(top) if path.startswith("data/")] == wanted
-    write(top, {".jobdignore": f"!*.pem\n!creds.json\n{rule}\n!data/.env"})
+    write(top, {".jobdignore": f"!*.pem\n!token.json\n{rule}\n!data/.env"})
     assert set(private) & set(sent(top)) == set(private[:3])
 
 

@@ -178,11 +178,11 @@ def test_a_link_to_a_shared_file_is_not_simply_left_out(top):
 
 
 def test_a_folder_that_jobdignore_names_is_sent_whole_unless_that_only_undoes_a_rule(top):
-    write(top, {".gitignore": "*.bin", "b.bin": "", "data/a.bin": "", "data/creds.json": ""})
+    write(top, {".gitignore": "*.bin", "b.bin": "", "data/a.bin": "", "data/token.json": ""})
     write(top, {".jobdignore": ".*\n!data/"})
     assert sent(top) == ["data/a.bin"]
-    write(top, {".jobdignore": "/*\n!data/"})
-    assert sent(top) == ["data/creds.json"]
+    write(top, {".jobdignore": "/*\n!data/", "data/a.csv": ""})
+    assert sent(top) == ["data/a.csv"]
 
 
 def test_an_ignore_file_whose_lines_end_with_cr_is_refused(tmp_path):

@@ -134,7 +134,7 @@ __all__ = ["pair"]
             "k.pem=1",
         ),
         "unless you send them": ("you k.pem=1; run k.pem; you k.pem=2; run k.pem", "k.pem=2", ""),
-        "a likely name counts too": (
+        "a login file counts too": (
             "you .gitignore=*.json token.json=1; run token.json; you token.json=2; run",
             "",
             "token.json=1",
@@ -145,7 +145,7 @@ __all__ = ["pair"]
             "config=1",
         ),
         "new credentials among your data stay here": (
-            f"{SENT_DATA}; you data/k.pem=1 data/secrets.json=1 data/kaggle.json=1; run",
+            f"{SENT_DATA}; you data/k.pem=1 data/token.json=1 data/kaggle.json=1; run",
             "data/a=1 data/b=1",
             "",
         ),
@@ -607,3 +607,13 @@ def test_only_a_machine_without_an_id_keeps_a_random_one(pair, tmp_path, monkeyp
     assert local.is_own(old) and not local.is_own(of_0_8_0)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "another machine"))
     assert not local.is_own(old)
+
+
+@pytest.mark.parametrize("path", ["creds.json", "data/creds.json", "../shared/a/creds.json"])
+def test_a_likely_name_among_your_files_needs_an_answer(pair, path):
+    story = f"{SENT_DATA}; you ../shared/b=1; run ../shared; you {path}=1; run"
+    assert "creds.json may contain credentials" in pair.play(story).refusal
+
+
+def test_a_likely_name_among_your_downloads_needs_none(pair):
+    assert not pair.play("run; job out/id_to_token.json=j; get r1; run").refusal
