@@ -423,7 +423,7 @@ CROWDED_KEY_TTL_S: Final = 600
 
 # -- Python jobs
 # Dependencies of one job. More are rejected with InvalidSpec.
-PYTHON_DEPENDENCIES: Final = 500
+PYTHON_DEPENDENCIES: Final = 1_500
 # A longer installation fails its attempts with the reason `install`.
 PYTHON_INSTALL_S: Final = 3600
 # The next installation deletes environments that have been unused for this long.

@@ -215,7 +215,9 @@ def _additions(job: dict[str, Any], top: Path, place: str, start: Path) -> tuple
     if not top.is_dir():
         return ()
     prefix = f"{place}/" if place else ""
-    others = ((path, it.removeprefix(prefix)) for path, it in located(job, start) if it.startswith(prefix))
+    others = (
+        (path, it.removeprefix(prefix)) for path, it in located(job, start) if it.startswith(prefix)
+    )
     return tuple(inner for path, inner in others if inner and path == top / inner)
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from actors import limits
 from actors.core.python.install_settings import settings_text
 from actors.core.python.pylock import LockSettings, with_settings
 from actors.core.python.variables import (
@@ -119,6 +120,12 @@ def with_project(
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
     packages = packages_of(folder, choices, is_command=is_command, may_be_none=continues)
+    if (count := len(packages.requirements)) > limits.PYTHON_DEPENDENCIES:
+        raise InvalidInput(
+            f"{folder / (requirements_file(folder) or '')} needs {count:,} packages, but a job can "
+            f"have at most {limits.PYTHON_DEPENDENCIES:,} (PYTHON_DEPENDENCIES)",
+            remedy="List only the packages that the job needs, or build an image with --build.",
+        )
     if requirements_file(folder) not in ("uv.lock", _REQUIREMENTS) and not packages.is_locked:
         _check_other_locks(folder, job)
     if not packages.is_locked and _CHOSEN_INDEX.isdisjoint(_variables_of(job)):
