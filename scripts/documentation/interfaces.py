@@ -193,8 +193,8 @@ order. If you give a token but no URL, it is sent only to
 With a context from [`jobctl login`](../operations/remote-access.md), jobctl trusts only the
 cluster's certificate authority. For a URL that you give, `JOBD_CA` can name its PEM file.
 
-A URL without a scheme means HTTPS, except on loopback. `--url` and `JOBD_URL` accept several URLs,
-separated by commas, and a context can have several too. If a node is unavailable, jobctl tries the next.
+A URL without a scheme means HTTPS, except on loopback. `--url`, `JOBD_URL` and a context can have
+several URLs, separated by commas. If a node is unreachable or unavailable, jobctl tries the next.
 If you give only one URL, jobctl asks that node for the others before it submits or follows a job,
 so that it can continue on another node with the same idempotency key.
 
