@@ -1,0 +1,201 @@
+"""A token that can't submit jobs sees the names of variables, but never their values."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Iterator
+from contextlib import aclosing, closing, suppress
+from itertools import product
+from typing import Any
+
+import msgspec
+import pytest
+
+from actors.errors import JobdError
+from jobd.api.base.audit import Origin
+from jobd.api.routing.call import Reply, Stream
+from jobd.api.routing.principal import Principal
+from jobd.api.routing.route import Request, Route, encode_value, perform
+from jobd.api.table import ROUTES
+from tests.unit.access.narrow import Shop
+
+CANARY = "canary"
+VARIABLES = {
+    "PLAIN": CANARY,
+    "DATABASE_URL": f"postgres://me:{CANARY}@localhost/shop",
+    "WITH_DOLLAR": f"a:${CANARY}",
+}
+JOB = {"type": "command", "cmd": "true", "environment": VARIABLES}
+IN_FOLDER = JOB | {"environment": {"PLAIN": f"/home/{CANARY}/data"}}
+# A step may have the name of a key.
+PIPELINE = {"name": "flow", "jobs": {"input": JOB, "environment": IN_FOLDER}}
+TRIGGERS = {
+    "nightly": {"cron": "0 3 * * *"},
+    "saved": "manual",
+    "on-event": {"event": "ping"},
+    "on-request": {"webhook": {"path": "in", "auth": {"scheme": "none"}}},
+    "served": {"serve": {"port": 8000}},
+}
+AS_TEXT = f"""\
+# The old password was {CANARY}.
+name: %s
+%s: {{PLAIN: {CANARY}}}
+"""
+READS = [route for route in ROUTES if route.method == "GET" and route.scope == "read"]
+# These routes need things that have no variables, and that the node doesn't have.
+WITHOUT_SUBJECT = {
+    *("get_output", "get_artifact", "list_job_files", "get_job_file", "get_job_archive"),
+    *("get_topic", "list_records", "fetch_batches", "tail_topic", "list_groups", "get_group"),
+    *("get_value", "get_module", "get_dataset", "get_workspace", "get_pool", "get_map"),
+}
+
+
+class Coop(Shop):
+    """A node with each kind of work. `names` are all values for a parameter of a path."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.call("PUT", "/pipelines/flow", PIPELINE)
+        steps = "jobs:\n  a:\n    type: command\n    cmd: 'true'\n    environment"
+        self.put_text("/pipelines/text", AS_TEXT % ("text", steps))
+        keys = "type: command\ncmd: 'true'\ntrigger: manual\nenvironment"
+        self.put_text("/definitions/saved-text", AS_TEXT % ("saved-text", keys))
+        for name, trigger in TRIGGERS.items():
+            self.call("PUT", f"/definitions/{name}", JOB | {"name": name, "trigger": trigger})
+        self.call("PUT", "/definitions/tied", IN_FOLDER | {"name": "tied", "trigger": "manual"})
+        self.call("PUT", "/hooks/told", {"event": "job:*", "emit": "told"})
+        function = {"name": "f", "type": "python", "code": "1", "function": "f"}
+        app = {"bases": [function | {"environment": VARIABLES}], "functions": {"site": {}}}
+        self.call("PUT", "/apps/site", app)
+        self.call_by_name(self.token)
+        self.call("POST", "/triggers/saved/fire", {"environment": {"PLAIN": f"{CANARY}2"}})
+        self.call("POST", "/triggers/tied/fire", {})
+        self.call("POST", "/events", {"type": "ping"})
+        ids = [self.trigger(self.token, "flow"), self.call("POST", "/broadcast", {"job": JOB})["id"]]
+        self.run_pending()
+        self.call("POST", "/jobs", IN_FOLDER | {"name": "waiting"})
+        self.jobs = [job["id"] for job in self.call("GET", "/jobs")["items"]]
+        actors = [each["address"].lstrip("/") for each in self.call("GET", "/actors")["items"]]
+        self.names = {
+            "id": [*ids, *self.jobs, self.call("GET", "/nodes")["items"][0]["id"]],
+            "name": [*TRIGGERS, "flow", "text", "saved-text", "tied", "told", "site"],
+            "address": [*actors, f"run/{ids[0]}"],
+        }
+
+    def put_text(self, path: str, text: str) -> None:
+        operation = "put_pipeline" if path.startswith("/pipelines") else "put_definition"
+        self.answer(operation, {"name": path.rpartition("/")[2]}, "admin", body=text.encode())
+
+    def answer(
+        self, operation: str, params: dict[str, str], scope: str, query: Any = (), body: bytes = b""
+    ) -> str:
+        """Return the body of a response, or the first items of a stream."""
+        (route,) = (each for each in ROUTES if each.operation == operation)
+        principal = Principal("local", (scope,))
+        request = Request(principal, params, query, {}, body, Origin("http", "", ""))
+
+        async def read() -> bytes:
+            answer = await perform(route, self.node.gateway, self.node.gateway.clock, request)
+            if isinstance(answer, Reply):
+                return encode_value(answer)
+            assert isinstance(answer, Stream)
+            items = []
+            with suppress(TimeoutError):
+                async with asyncio.timeout(0.05), aclosing(answer.items) as batches:
+                    async for batch in batches:
+                        items += batch
+            return msgspec.json.encode(items)
+
+        return self.wait(read()).decode()
+
+    def answers(self, route: Route, scope: str) -> Iterator[tuple[bool, str]]:
+        """Yield whether each path of a route exists, and its response or its error."""
+        queries = {
+            "compare_jobs": [[("job", each) for each in self.jobs]],
+            "get_job_source": [[], [("resume", "true")]],
+            "get_trigger_source": [[], [("with_trigger", "true")]],
+            "list_referrers": [[("secret", "db")]],
+        }.get(route.operation, [[]])
+        choices = [self.names.get(name, ["0"]) for name in route.parameters]
+        for query, *values in product(queries, *choices):
+            params = dict(zip(route.parameters, values, strict=True))
+            try:
+                yield True, self.answer(route.operation, params, scope, query)
+            except JobdError as error:
+                yield False, f"{error.message} {error.remedy}"
+
+
+@pytest.fixture(scope="module")
+def coop() -> Iterator[Coop]:
+    with closing(Coop()) as node:
+        yield node
+
+
+def test_no_route_shows_a_value_to_a_reader(coop):
+    leaks, unanswered = {}, set()
+    for route in READS:
+        answers = list(coop.answers(route, "read"))
+        if not any(exists for exists, _ in answers):
+            unanswered.add(route.operation)
+        for _, text in answers:
+            if (at := text.find(CANARY)) >= 0:
+                leaks[route.operation] = text[max(at - 80, 0) : at + 20]
+    assert leaks == {}
+    assert unanswered == WITHOUT_SUBJECT
+
+
+@pytest.mark.parametrize(
+    ("operation", "name"),
+    [
+        ("get_pipeline", "flow"),
+        ("get_schedule", "nightly"),
+        ("get_trigger", "on-event"),
+        ("get_definition", "saved"),
+        ("get_pipeline_source", "text"),
+        ("get_schedule_source", "nightly"),
+        ("get_trigger_source", "saved-text"),
+    ],
+)
+def test_a_reader_sees_the_names_and_a_submitter_the_values(coop, operation, name):
+    assert "PLAIN" in coop.answer(operation, {"name": name}, "read")
+    assert CANARY in coop.answer(operation, {"name": name}, "run")
+
+
+def test_an_input_with_the_key_environment_is_no_variable(coop):
+    data = {"environment": {"name": "staging"}}
+    job_id = coop.call("POST", "/jobs", JOB | {"name": "deploy", "input": data})["id"]
+    spec = json.loads(coop.answer("get_job", {"id": job_id}, "read"))["spec"]
+    assert spec["input"] == data
+    assert spec["environment"] == dict.fromkeys(VARIABLES, "***")
+
+
+@pytest.mark.parametrize("operation", ["list_jobs", "list_runs", "list_events", "list_definitions"])
+def test_no_filter_confirms_a_value(coop, operation):
+    (route,) = (each for each in ROUTES if each.operation == operation)
+
+    def found(parameter: str, text: str) -> Any:
+        with suppress(JobdError):
+            return len(json.loads(coop.answer(operation, {}, "read", [(parameter, text)]))["items"])
+
+    for field in msgspec.structs.fields(route.query):
+        for form in ("{}", "PLAIN={}"):
+            right, wrong = (found(field.encode_name, form.format(w)) for w in (CANARY, "finch"))
+            assert right == wrong, field.name
+
+
+@pytest.mark.parametrize(
+    ("operation", "spec"),
+    [
+        ("plan_definition", JOB | {"name": "saved", "trigger": "manual"}),
+        ("plan_definition", PIPELINE),
+        ("validate_pipeline", PIPELINE),
+    ],
+)
+def test_no_preview_confirms_a_guess(coop, operation, spec):
+    def preview(scope: str, guess: str) -> str:
+        body = json.dumps(spec).replace(f'"{CANARY}"', f'"{guess}"').encode()
+        return coop.answer(operation, {"name": spec["name"]}, scope, body=body)
+
+    assert preview("read", CANARY) == preview("read", "parrot")
+    assert preview("run", CANARY) != preview("run", "parrot").replace("parrot", CANARY)
