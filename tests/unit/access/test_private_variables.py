@@ -93,10 +93,10 @@ class Coop(Shop):
         """Return the body of a response, or the first items of a stream."""
         (route,) = (each for each in ROUTES if each.operation == operation)
         principal = Principal("local", (scope,))
-        request = Request(principal, params, query, {}, body, Origin("http", "", ""))
+        request = Request(principal, params, query, {}, body, Origin("test"))
 
         async def read() -> bytes:
-            answer = await perform(route, self.node.gateway, self.node.gateway.clock, request)
+            answer = await perform(route, self.node.gateway, self.node.clock.now_ms, request)
             if isinstance(answer, Reply):
                 return encode_value(answer)
             assert isinstance(answer, Stream)
