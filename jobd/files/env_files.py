@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import io
 import os
-import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from actors.core.python.connection import left_out_notice, names_to_leave_out
 from actors.core.text.decoding import decoded
@@ -16,13 +15,7 @@ from actors.errors import InvalidInput
 from actors.limits import SPEC_FILE_BYTES
 from actors.model.notice import Notice
 from jobd.files.local_paths import env_files_of, map_jobs
-from jobd.files.sizes import some_of
 from jobd.notices import ignoring
-
-_CREDENTIAL: Final = re.compile(
-    r"(PASSWORD|PASSWD|PASSPHRASE|SECRET|TOKEN|_PASS|_KEY)$", re.IGNORECASE
-)
-_URL_WITH_PASSWORD: Final = re.compile(r"\w+://[^/:@]*:[^/@]+@")
 
 
 class EnvFile(NamedTuple):
@@ -82,20 +75,12 @@ def read_env_files(paths: Iterable[str], start: Path) -> tuple[EnvFile, ...]:
 def plain_variables(
     files: Iterable[EnvFile], job: dict[str, Any], warn: Callable[[Notice], object]
 ) -> dict[str, str]:
-    """Return the variables that a job gets from files, and warn about credentials."""
+    """Return the variables that a job gets from files, and warn of those that are left out."""
     variables: dict[str, str] = {}
     for path, in_file in files:
         if left_out := _left_out(in_file, job):
             warn(left_out_notice(left_out, path))
-        found = {name: value for name, value in in_file.items() if name not in left_out}
-        if names := [name for name, value in found.items() if _is_credential(name, value)]:
-            text = f"anyone who can read the job can read {some_of(names)} from {path}"
-            remedy = (
-                "move only such credentials to a file of their own, and store it with "
-                "`jobctl secret put --env-file FILE --prefix PROJECT`"
-            )
-            warn(Notice("credentials_in_env_file", text, remedy))
-        variables |= found
+        variables |= {name: value for name, value in in_file.items() if name not in left_out}
     return variables
 
 
@@ -114,10 +99,6 @@ def _left_out(in_file: Iterable[str], job: dict[str, Any]) -> list[str]:
 def _mapping(value: Any) -> Mapping[str, Any]:
     """The node reports a malformed key."""
     return value if isinstance(value, Mapping) else {}
-
-
-def _is_credential(name: str, value: str) -> bool:
-    return bool(value and (_CREDENTIAL.search(name) or _URL_WITH_PASSWORD.match(value)))
 
 
 def with_env_files(spec: Any, start: Path, warn: Callable[[Notice], object]) -> Any:

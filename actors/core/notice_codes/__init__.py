@@ -36,6 +36,7 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "all_files_ignored",
         "ambiguous_filter",
         "credentials_in_build",
+        "credentials_in_env_file",
         "database_copied",
         "discarded_deploy",
         "discarded_files",

@@ -15,9 +15,6 @@ CODES: Final[dict[str, str]] = {
         "An env file sets a variable such as `JOBD_URL` or `JOBD_TOKEN`. It is left out, because "
         "the job has [its own node and token](python.md#child-jobs)."
     ),
-    "credentials_in_env_file": (
-        "An env file seems to contain credentials, which become a readable part of the job's spec."
-    ),
     "credentials_not_sent": (
         "A login, a token or a password in uv's settings stays on your machine."
     ),

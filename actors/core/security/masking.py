@@ -12,6 +12,7 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
+from actors.core.security.credentials import credentials_in
 from actors.core.supervisor.launch import Launch
 from actors.model.notice import Notice
 
@@ -38,7 +39,8 @@ _CODES: Final = frozenset(
 def secrets_of(launch: Launch) -> set[str]:
     """Return the values that an attempt's records must not show."""
     password = launch.container.login.by_variable.get("password", "") if launch.container else ""
-    return {*launch.secrets.to_mask, secret_part(launch.token), password} - {""}
+    secrets = {*launch.secrets.to_mask, secret_part(launch.token), password} - {""}
+    return secrets | credentials_in(launch.environment)
 
 
 def secret_part(token: str) -> str:

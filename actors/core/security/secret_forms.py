@@ -2,6 +2,7 @@
 
 The encodings are base64 (RFC 4648, both alphabets, at any position in the encoded data), percent
 encoding (RFC 3986, also with `+` for a space), JSON, Python's `repr` and the quotes of a shell.
+The keys within a JSON key file count as secrets of their own.
 This does not stop a job that wants to leak its secret, which it can always write backwards.
 
 This module imports only the standard library, because Python jobs use it on the workers of a pool.
@@ -16,6 +17,7 @@ from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Final
 
+from actors.core.security.credentials import keys_in_json
 from actors.core.security.redact import Redactor
 
 _LINE: Final = 8  # a shorter line of a longer value is too common a text
@@ -38,6 +40,10 @@ _URL_ALPHABET: Final = bytes.maketrans(b"+/", b"-_")
 def forms_of(value: str) -> set[bytes]:
     """Return the texts that tell a value; blanks and line ends around it don't count."""
     core = value.strip()
+    return _forms(core).union(*map(_forms, keys_in_json(core)))
+
+
+def _forms(core: str) -> set[bytes]:
     raw = core.encode()
     forms = {raw, b" ".join(raw.split()), *_base64(raw), *_percent(raw), *_json(core)}
     forms.update(form.encode() for form in _quoted(core))

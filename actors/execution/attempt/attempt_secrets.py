@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from actors.core.security.credentials import credentials_in
 from actors.core.job.attempt.launch import has_newer_secret
 from actors.core.job.finish import Ending
 from actors.core.security.job_token import job_token
@@ -60,6 +61,7 @@ class AttemptSecrets:
             secret_part(job_token(self._view, self._attempt, is_isolated=each))
             for each in (False, True)
         }
+        values |= credentials_in(self._spec.environment)
         is_complete = not has_newer_secret(self._view, self._attempt)
         for name in self._spec.secret_names:
             try:

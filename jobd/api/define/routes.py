@@ -26,6 +26,7 @@ from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.spec_kind import kind_of_spec
 from actors.model.spec_warning import SpecWarning, marked
+from jobd.api.routing.private_variables import may_compare
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
@@ -147,7 +148,8 @@ def _equal_in_other_project(call: Call[Any, bytes], request: DefineRequest) -> D
     adopting = request._replace(owner=owner._replace(adopts=True))
     defined = call.gateway.definitions.plan(adopting, _expected(call, request))
     effect = effect_of(view, adopting, defined)
-    return effect if effect.result == "unchanged" else None
+    is_equal = effect.result == "unchanged" and may_compare(call.principal, effect.after)
+    return effect if is_equal else None
 
 
 @ROUTES.add(
@@ -173,6 +175,8 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
         return Reply(equal)
     defined = call.gateway.definitions.plan(request, _expected(call, request))
     effect = effect_of(call.gateway.view, request, defined)
+    if effect.result == "unchanged" and not may_compare(call.principal, effect.after):
+        effect = replace(effect, result="updated")
     warnings += defined.warnings
     return Reply(replace(effect, warnings=places_of(warnings, _ignored(request))))
 

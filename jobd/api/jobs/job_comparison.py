@@ -22,6 +22,7 @@ from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.job import TERMINAL, Progress
+from jobd.api.routing.private_variables import without_values
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import merged_jobs, view_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
@@ -76,7 +77,8 @@ async def compare_jobs(call: Call[CompareQuery, None]) -> Reply:
     found: list[tuple[View, ComparedJob]] = []
     for job_id in await _chosen(call, warnings):
         view = await view_of(call.gateway, job_id)
-        for row in islice(_rows(view, job_id, warnings), limits.COMPARED_ROWS + 1 - len(found)):
+        of_job = _rows(view, job_id, warnings, has_values=call.principal.sees_values)
+        for row in islice(of_job, limits.COMPARED_ROWS + 1 - len(found)):
             found.append((view, row))
             await asyncio.sleep(0)
         if len(found) > limits.COMPARED_ROWS:
@@ -138,10 +140,11 @@ def _is_only_item(view: View, row: ComparedJob) -> bool:
     return entry is not None and entry.record.labels.get(RANGE) == f"{row.item}-{row.item}"
 
 
-def _rows(view: View, job_id: str, warnings: set[str]) -> Iterator[ComparedJob]:
+def _rows(view: View, job_id: str, warnings: set[str], *, has_values: bool) -> Iterator[ComparedJob]:
     job, spec = find_job(view, job_id).record, with_shared_code(view, spec_of(view, job_id))
     labels = {k: v for k, v in spec.labels.items() if k not in (RANGE, REPEATS, TOTAL)}
     written = written_job(replace(spec, labels=labels)) | origin_values(spec.origin)
+    written = written if has_values else without_values(written)
     parameters = parameters_of(written)
     for task in range(job.tasks):
         progress, stored = progress_of(view, job_id, task), output_of(view, job_id, task)

@@ -20,6 +20,7 @@ from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.execution.moving.move_keeper import FindMoves
 from actors.model import keys
+from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
@@ -209,6 +210,8 @@ async def get_output(call: Call[FileQuery, None]) -> Reply | File | Pieces:
     text = text_of_output(view, job_id, task, output)
     if text is None:
         return await _file(call, view, output.size_bytes, JSON)
+    if output.json is None or file_of_output(text):
+        await check_may_download(call)
     if name := file_of_output(text):
         digest, file = await result_file(call.gateway, job_id, task, name)
         pieces = call.gateway.job_files.read(digest, file, call.query.offset)
@@ -258,6 +261,7 @@ async def get_artifact(call: Call[FileQuery, None]) -> File | Pieces:
 async def _file(
     call: Call[FileQuery, None], view: View, size_bytes: int, content_type: str, name: str = ""
 ) -> File | Pieces:
+    await check_may_download(call)
     offset, rest_bytes = call.query.offset, call.query.rest_of(size_bytes)
     found = await large_output(call.gateway, view, call.path("id"), call.query.task, offset)
     if isinstance(found, Path):

@@ -22,6 +22,7 @@ from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
+from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
@@ -157,6 +158,7 @@ def _file_view(entry: FileEntry) -> JobFileView:
 )
 async def get_job_file(call: Call[FileQuery, None]) -> Pieces:
     """Download one file of a job's `artifacts`. With `offset`, you can resume a download."""
+    await check_may_download(call)
     job_id, path, offset = call.path("id"), call.path("path"), call.query.offset
     digest, entries = await _selected(call.gateway, job_id, call.query.task, path, limit=1)
     entry = entries[0] if entries else None
@@ -183,6 +185,7 @@ async def get_job_file(call: Call[FileQuery, None]) -> Pieces:
 )
 async def get_job_archive(call: Call[ArchiveQuery, None]) -> Pieces:
     """Download a job's `artifacts`, or one file or folder of them, as a tar archive."""
+    await check_may_download(call)
     job_id, files = call.path("id"), call.gateway.files
     digest, entries = await _selected(call.gateway, job_id, call.query.task, call.query.path)
     size_bytes = await beside_loop(lambda: tar_size(entries))
@@ -205,6 +208,7 @@ async def read_job_chunks(call: Call[TaskQuery, ChunksBody]) -> Reply:
     Start with the digest of the task's `set`. The response is a bundle, as in an upload. It holds
     the first of the requested chunks, as many as fit into a body, and at least one.
     """
+    await check_may_download(call)
     files, job_id = call.gateway.job_files, call.path("id")
     record = await files.record(job_id, call.query.task)
     data = await files.chunks(record.set, call.body.digests)

@@ -8,6 +8,7 @@ from actors.core.job.applied import already_applied
 from actors.core.spec import job_schema
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning
+from jobd.api.routing.private_variables import may_compare
 from jobd.api.base.problem import places_of
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.jobs.applying import applying_of
@@ -38,12 +39,13 @@ async def plan_job(call: Call[ReadQuery, bytes]) -> Reply:
     """Return what would happen if the spec were submitted now, without submitting it."""
     warnings: list[SpecWarning] = []
     spec = await read_spec(call.body, call.clock(), warnings)
-    applying = await applying_of(call, spec)
+    shown = normal_form(spec)
+    applying = await applying_of(call, spec) if may_compare(call.principal, shown) else None
     applied = applying and already_applied(call.gateway.view, applying)
     outlook = call.gateway.forecast(spec)
     return Reply(
         Plan(
-            spec=normal_form(spec),
+            spec=shown,
             state=outlook["state"],
             due_at=stamp_or_none(outlook["due_ms"]),
             fits=_fits(spec, outlook),

@@ -1,6 +1,7 @@
 """Handlers for …/source: the spec of a job or a definition as text to edit and resubmit.
 
-The original text is returned if it was stored. Otherwise the text is generated from the spec.
+The original text is returned if it was stored, and the caller may see all of it. Otherwise the text
+is generated from the spec.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from actors.core.schedule.define import entry_of
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.spec import JobSpec, Trigger
+from jobd.api.routing.private_variables import has_values, without_values
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import check_present, view_of
 from jobd.api.jobs.copies import printed_source
@@ -34,6 +36,7 @@ from jobd.api.views.job_views import Source
 _NO_VALUES: Final = (
     "# The history doesn't keep the values of environment variables. Fill them in.\n"
 )
+_PRIVATE: Final = "# Only a token with the scope `run` sees the values of environment variables.\n"
 
 ROUTES: Final = Routes()
 
@@ -65,15 +68,14 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     resumed = resumed_spec(view, call.path("id")) if call.query.resume else None
     spec = with_shared_code(view, resumed or entry.record)
     labels = printed_labels(spec, "" if resumed else call.path("id"))
-    if source := printed_source(spec, labels):
+    source = printed_source(spec, labels)
+    if source and (call.principal.sees_values or not spec.environment):
         return Reply(Source(source, entry.revision))
     spec = whole(view, replace(spec, module_digest="", labels=labels))
     spec = spec if resumed else as_named(spec)
-    written, note = written_job(spec), ""
     if spec.environment and view is not call.gateway.view:
-        written["environment"] |= dict.fromkeys(spec.environment)  # null is refused, "" would run
-        note = _NO_VALUES
-    return Reply(Source(note + await _yaml(written), entry.revision))
+        return Reply(Source(await _with_names(written_job(spec), _NO_VALUES), entry.revision))
+    return Reply(Source(await _text(call, written_job(spec)), entry.revision))
 
 
 @ROUTES.add(
@@ -91,7 +93,7 @@ async def get_schedule_source(call: Call[ReadQuery, None]) -> Reply:
     if entry.record.is_paused_by_file:  # without the line, applying this text would end the pause
         recurrence = replace(recurrence, paused=True)
     spec = replace(template.record, trigger=Trigger(recurrence=recurrence))
-    return Reply(Source(await _text_of(spec), entry.revision))
+    return Reply(Source(await _text_of(call, spec), entry.revision))
 
 
 @ROUTES.add("GET", "/triggers/{name}/source", "read", "Get a trigger's job as text", returns=Source)
@@ -104,7 +106,7 @@ async def get_trigger_source(call: Call[TriggerSourceQuery, None]) -> Reply:
     spec = replace(template.record, source="")
     if call.query.with_trigger:
         spec = replace(template.record, trigger=Trigger.of(entry.record))
-    return Reply(Source(await _text_of(spec), entry.revision))
+    return Reply(Source(await _text_of(call, spec), entry.revision))
 
 
 @ROUTES.add(
@@ -115,12 +117,22 @@ async def get_pipeline_source(call: Call[ReadQuery, None]) -> Reply:
     view, name = call.gateway.view, call.path("name")
     entry = find_pipeline(view, name)
     source = "" if added_keys(view, keys.pipeline(name)) else entry.record.source
-    source = source or await _yaml(pipeline_detail(view, name, entry).spec)
-    return Reply(Source(source, entry.revision))
+    written = pipeline_detail(view, name, entry).spec
+    return Reply(Source(await _text(call, written, source), entry.revision))
 
 
-async def _text_of(template: JobSpec) -> str:
-    return printed_source(template, template.labels) or await _yaml(written_job(template))
+async def _text_of(call: Call[Any, None], template: JobSpec) -> str:
+    return await _text(call, written_job(template), printed_source(template, template.labels))
+
+
+async def _text(call: Call[Any, None], written: dict[str, Any], original: str = "") -> str:
+    if not call.principal.sees_values and has_values(written):
+        return await _with_names(written, _PRIVATE)
+    return original or await _yaml(written)
+
+
+async def _with_names(written: dict[str, Any], note: str) -> str:
+    return note + await _yaml(without_values(written, None))  # null is refused, but "" would run
 
 
 async def _yaml(spec: dict[str, Any]) -> str:

@@ -32,6 +32,7 @@ from actors.model.pipeline import PipelineSpec
 from actors.model.run import Run
 from actors.model.spec_warning import SpecWarning, marked
 from actors.model.token import granted
+from jobd.api.routing.private_variables import may_compare
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
@@ -158,7 +159,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
     await _check_pools(call, read.spec)
     view, spec = call.gateway.view, written_form(read.spec)
     _check_names(view, read)
-    stored = current_plan(view, read.spec.name)
+    stored = current_plan(view, read.spec.name) if may_compare(call.principal, spec) else None
     return Reply(
         PipelineRead(
             spec=spec,

@@ -72,6 +72,11 @@ class Principal(msgspec.Struct, frozen=True):
         """Whether it is an isolated job, which reaches only its own work (see `own_work.py`)."""
         return not self.scopes and bool(self.attempt)
 
+    @property
+    def sees_values(self) -> bool:
+        """Whether it may see the values of variables. Whoever submits jobs can get them anyway."""
+        return self.may("run")
+
     def may(self, scope: str) -> bool:
         """Return whether the principal has a scope."""
         return scope in self.scopes or "admin" in self.scopes

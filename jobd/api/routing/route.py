@@ -35,6 +35,7 @@ from actors.errors import (
     PreconditionFailed,
     Unavailable,
 )
+from jobd.api.routing.private_variables import answer_without_values
 from jobd.api.base.audit import SUBJECT_CHARS, Origin, recorded
 from jobd.api.base.catch_up import Barrier, CatchUp, catch_up_of_request
 from jobd.api.base.exchange import PATH_PARAMETER
@@ -210,6 +211,11 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
 
     The token is checked again after each long wait: for the body, for news, or for a transfer.
     """
+    answer = await _perform(route, gateway, clock, request)
+    return answer if request.principal.sees_values else answer_without_values(answer)
+
+
+async def _perform(route: Route, gateway: Gateway, clock: Clock, request: Request) -> Answer:
     if gateway.gate and route.operation not in BEFORE_GATE:
         await gateway.gate.let_through()
     by_anybody = route.scope == "public"

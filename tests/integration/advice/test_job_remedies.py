@@ -91,20 +91,6 @@ def test_missing_output_folder(reader, follow):
     assert read(reader, "out/a/w") == "new\n"
 
 
-def test_credentials_in_env_file(reader, follow):
-    def store(reader, screen):
-        return reader.type(screen.advice("jobctl").replace("FILE", "e").replace("PROJECT", "shop"))
-
-    def use(reader, screen):
-        variables = re.search(r"^environment:\n(  .*\n)+", screen.text, re.MULTILINE)[0]
-        reader.write({"job.yaml": f"name: login\nshell: {check}\n{variables}"})
-        return reader.type(RUN)
-
-    reader.write({"e": "API_TOKEN=swordfish"})
-    check = """sh -c 'test "${#API_TOKEN}" = 9'"""
-    follow(f"jobctl run --env-file e -- {check}", store, use)
-
-
 def test_truncated_output(reader):
     if not shutil.which("jq"):
         pytest.skip("jq isn't installed")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import copy
 import json
 from collections.abc import Iterator
@@ -38,13 +39,15 @@ def test_a_credential_in_a_variable_is_masked_and_fails_no_job(node):
 
 
 def test_the_private_key_in_a_key_file_is_masked(node):
-    key = "-----BEGIN PRIVATE KEY-----\nMIIEvQIBADANBgkqhkiG9w0BAQEFAASC\n-----END PRIVATE KEY-----\n"
+    lines = [base64.b64encode(bytes(range(n, n + 48))).decode() for n in range(0, 200, 50)]
+    key = "\n".join(["-----BEGIN PRIVATE KEY-----", *lines, "-----END PRIVATE KEY-----", ""])
     put(node, "key", json.dumps({"project_id": "my-shop-project", "private_key": key}))
-    code = "import json, os; print(json.loads(os.environ['KEY']))"
+    code = "import json, os; k = json.loads(os.environ['KEY']); print(k, k['private_key'])"
     job_id = node.submit(cmd="python3", args=["-c", code], environment={"KEY": {"secret": "key"}})
     assert node.ended(job_id)["state"] == "succeeded"
-    assert "my-shop-project" in log_of(node, job_id)
-    assert "MIIEvQ" not in log_of(node, job_id)
+    log = log_of(node, job_id)
+    assert "my-shop-project" in log
+    assert [line for line in lines if line[:8] in log or line[-8:] in log] == []
 
 
 def test_the_files_of_a_job_with_secrets_are_withheld_from_a_reader(node):

@@ -64,7 +64,7 @@ class Coop(Shop):
         for name, trigger in TRIGGERS.items():
             self.call("PUT", f"/definitions/{name}", JOB | {"name": name, "trigger": trigger})
         self.call("PUT", "/definitions/tied", IN_FOLDER | {"name": "tied", "trigger": "manual"})
-        self.call("PUT", "/hooks/told", {"event": "job:*", "emit": "told"})
+        self.call("PUT", "/hooks/told", {"on": "ping", "job": JOB | {"name": "told"}})
         function = {"name": "f", "type": "python", "code": "1", "function": "f"}
         app = {"bases": [function | {"environment": VARIABLES}], "functions": {"site": {}}}
         self.call("PUT", "/apps/site", app)

@@ -247,7 +247,6 @@ def test_a_file_chooses_no_cluster_for_a_job_with_an_attempts_token(served, jobc
         expected = own | from_file if way in ("flag", "step") else from_file | own
         assert variables == expected, kind
         assert said.count(LEFT_OUT) == said.count("JOBD_TOKEN, JOBD_URL") == gets_token, kind
-        assert ("[credentials_in_env_file]" in said) != gets_token, kind
 
 
 @pytest.mark.slow

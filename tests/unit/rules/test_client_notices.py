@@ -111,7 +111,6 @@ ROWS = {
         {"e": "JOBD_CONTEXT=far"},
         {"type": "python", "module": "a.py", "code": "1", "env_file": "e"},
     ),
-    "credentials_in_env_file": Sent({"e": "API_TOKEN=1"}, COMMAND | {"env_file": "e"}),
     "credentials_not_sent": Sent(
         {PYPROJECT: f"{ABOUT}[tool.uv]\nindex-url = 'https://me:hush@example.com'"}, PROJECT
     ),
