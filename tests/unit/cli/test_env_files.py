@@ -45,12 +45,12 @@ def test_a_bad_line_is_named_but_not_shown(jobctl, env, line):
     assert "hunter2" not in done.err
 
 
-def test_flags_override_the_file_and_credentials_get_a_warning(served, jobctl, env):
+def test_flags_override_the_file(served, jobctl, env):
     env.write_text("A=1\nHF_TOKEN=abc\n")
     done = jobctl("job", "create", "x", "-e", "A=2", "--env-file", str(env), "--", "true")
     spec = served.node.state.get(keys.spec(done.text.strip())).record
     assert spec.environment == {"A": "2", "HF_TOKEN": "abc"}
-    assert "secret put --env-file" in done.err
+    assert "HF_TOKEN" not in done.err
 
 
 def test_steps_get_the_file_beside_their_spec_without_templates(served, jobctl, env):

@@ -315,10 +315,11 @@ def test_the_test_of_a_costly_case_asserts_its_code():
 
 @pytest.mark.slow
 def test_set_silences_the_notice_about_an_earlier_flag(jobctl):
-    Path("e").write_text("API_TOKEN=1")
-    code = "credentials_in_env_file"
-    assert code in jobctl("run", "-d", "--env-file=e", "true", code=0).err
-    assert not jobctl("run", "-d", "--env-file=e", f"--set=ignore=[{code}]", "true", code=0).err
+    Path("e").write_text("JOBD_CONTEXT=far")
+    Path("a.py").write_text("1")
+    code, run = "connection_in_env_file", ("run", "-d", "--env-file=e", "--module=a.py")
+    assert code in jobctl(*run, code=0).err
+    assert not jobctl(*run, f"--set=ignore=[{code}]", code=0).err
 
 
 IGNORE = {"ignore": ["windows_line_endings"]}
@@ -378,11 +379,12 @@ def test_a_terminal_gets_each_success_in_one_style(jobctl, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("source", ["--env-file=e --env A=$B -- true", "-f job.json"])
+@pytest.mark.parametrize("source", ["--env-file=e --env A=$B --module=a.py", "-f job.json"])
 def test_set_silences_the_notices_of_a_broadcast(jobctl, source):
-    spec_file({"e": "API_TOKEN=1"}, COMMAND | {"env_file": "e", "environment": {"A": "$B"}})
+    job = {"type": "python", "code": "1", "env_file": "e", "environment": {"A": "$B"}}
+    spec_file({"e": "JOBD_CONTEXT=far", "a.py": "1"}, job)
     assert jobctl("broadcast", "run", *source.split(), code=0).err.count("warning") == 2
-    ignore = "--set=ignore=[credentials_in_env_file, unexpanded_variable]"
+    ignore = "--set=ignore=[connection_in_env_file, unexpanded_variable]"
     assert not jobctl("broadcast", "run", ignore, *source.split(), code=0).err
 
 

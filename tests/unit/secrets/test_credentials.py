@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from actors.core.security.credentials import credentials_in
+from actors.core.security.credentials import credentials_in, keys_in_json
 from actors.core.security.secret_forms import masked
 
 RANDOM = "q7Zr4Lm9Xw2Kd8Tb5Nc1Vy6Hs3Pf0GjA"
@@ -84,4 +84,5 @@ def test_only_the_credentials_in_a_key_file_are_masked_by_themselves():
     }
     private = {"client_secret": "correct-horse", "other": RANDOM}
     file = json.dumps({"installed": [public | private]})
-    assert masked(str(public | private), [file]) == str(public | dict.fromkeys(private, "***"))
+    assert keys_in_json(file) == set(private.values())
+    assert masked("<correct-horse>", [file]) == "<***>"
