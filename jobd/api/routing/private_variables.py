@@ -7,6 +7,7 @@ has to call this module itself.
 
 from __future__ import annotations
 
+import re
 from contextlib import aclosing
 from typing import Any, Final, TypeVar, cast
 
@@ -26,6 +27,8 @@ _DATA: Final = frozenset(
         *("result", "partial_result", "data", "value", "filter", "labels"),
     )
 )
+# A warning about a variable quotes the part of its value that looks like `$NAME`.
+_QUOTED: Final = re.compile(r"(^\S*\.environment\.\w+: |^).*(?= is not expanded here)")
 _NESTED: Final = (msgspec.Struct, dict, list)
 
 
@@ -80,4 +83,14 @@ def _field(key: str, value: Any, instead: str | None) -> Any:
         return {name: each if isinstance(each, dict) else instead for name, each in value.items()}
     if key == "jobs" and isinstance(value, dict):  # a step may have any name, such as `input`
         return {name: without_values(step, instead) for name, step in value.items()}
+    if key == "warnings" and isinstance(value, list):
+        return list(map(_without_quote, value))
     return without_values(value, instead)
+
+
+def _without_quote(warning: Any) -> Any:
+    if isinstance(warning, str) and ".environment." in warning:
+        return _QUOTED.sub(rf"\1{HIDDEN}", warning, count=1)
+    if ".environment." in getattr(warning, "path", ""):
+        return replace(warning, message=_QUOTED.sub(HIDDEN, warning.message, count=1))
+    return warning

@@ -72,7 +72,7 @@ class Coop(Shop):
         self.call("POST", "/triggers/saved/fire", {"environment": {"PLAIN": f"{CANARY}2"}})
         self.call("POST", "/triggers/tied/fire", {})
         self.call("POST", "/events", {"type": "ping"})
-        broadcast = self.call("POST", "/broadcast", JOB | {"name": "all"})["group_id"]
+        broadcast = self.call("POST", "/broadcast?wait=0s", JOB | {"name": "all"})["group_id"]
         ids = [self.trigger(self.token, "flow"), broadcast]
         self.run_pending()
         self.call("POST", "/jobs", IN_FOLDER | {"name": "waiting"})

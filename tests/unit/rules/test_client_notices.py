@@ -315,11 +315,9 @@ def test_the_test_of_a_costly_case_asserts_its_code():
 
 @pytest.mark.slow
 def test_set_silences_the_notice_about_an_earlier_flag(jobctl):
-    Path("e").write_text("JOBD_CONTEXT=far")
-    Path("a.py").write_text("1")
-    code, run = "connection_in_env_file", ("run", "-d", "--env-file=e", "--module=a.py")
-    assert code in jobctl(*run, code=0).err
-    assert not jobctl(*run, f"--set=ignore=[{code}]", code=0).err
+    code, run = "unexpanded_variable", ("run", "-d", "--env=A=$B")
+    assert code in jobctl(*run, "true", code=0).err
+    assert not jobctl(*run, f"--set=ignore=[{code}]", "true", code=0).err
 
 
 IGNORE = {"ignore": ["windows_line_endings"]}
@@ -379,11 +377,11 @@ def test_a_terminal_gets_each_success_in_one_style(jobctl, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("source", ["--env-file=e --env A=$B --module=a.py", "-f job.json"])
-def test_set_silences_the_notices_of_a_broadcast(jobctl, source):
+@pytest.mark.parametrize(("source", "count"), [("--env A=$B -- true", 1), ("-f job.json", 2)])
+def test_set_silences_the_notices_of_a_broadcast(jobctl, source, count):
     job = {"type": "python", "code": "1", "env_file": "e", "environment": {"A": "$B"}}
-    spec_file({"e": "JOBD_CONTEXT=far", "a.py": "1"}, job)
-    assert jobctl("broadcast", "run", *source.split(), code=0).err.count("warning") == 2
+    spec_file({"e": "JOBD_CONTEXT=far"}, job)
+    assert jobctl("broadcast", "run", *source.split(), code=0).err.count("warning") == count
     ignore = "--set=ignore=[connection_in_env_file, unexpanded_variable]"
     assert not jobctl("broadcast", "run", ignore, *source.split(), code=0).err
 
