@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from actors.core.security.credentials import credentials_in
 from actors.core.job.attempt.launch import has_newer_secret
 from actors.core.job.finish import Ending
+from actors.core.security.credentials import credentials_in
 from actors.core.security.job_token import job_token
 from actors.core.security.masking import secret_part, secrets_of, with_texts
 from actors.core.security.secret_forms import Masker

@@ -26,7 +26,6 @@ from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.spec_kind import kind_of_spec
 from actors.model.spec_warning import SpecWarning, marked
-from jobd.api.routing.private_variables import may_compare
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.define.effect import effect_of
@@ -39,6 +38,7 @@ from jobd.api.jobs.references import definition_warnings
 from jobd.api.pipelines.pipelines import pipeline_request, pipeline_warnings
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.private_variables import may_compare
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import claim_in, saver_of, with_origin

@@ -22,7 +22,6 @@ from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.job import TERMINAL, Progress
-from jobd.api.routing.private_variables import without_values
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import merged_jobs, view_of
 from jobd.api.jobs.job_filter import JobList, matching_jobs, past_filter
@@ -31,6 +30,7 @@ from jobd.api.jobs.pools import waits_in_all_pools
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.private_variables import without_values
 from jobd.api.routing.query import ReadQuery
 from jobd.api.view_builders.comparison import (
     RESUMED_TRAINER,
@@ -140,7 +140,9 @@ def _is_only_item(view: View, row: ComparedJob) -> bool:
     return entry is not None and entry.record.labels.get(RANGE) == f"{row.item}-{row.item}"
 
 
-def _rows(view: View, job_id: str, warnings: set[str], *, has_values: bool) -> Iterator[ComparedJob]:
+def _rows(
+    view: View, job_id: str, warnings: set[str], *, has_values: bool
+) -> Iterator[ComparedJob]:
     job, spec = find_job(view, job_id).record, with_shared_code(view, spec_of(view, job_id))
     labels = {k: v for k, v in spec.labels.items() if k not in (RANGE, REPEATS, TOTAL)}
     written = written_job(replace(spec, labels=labels)) | origin_values(spec.origin)

@@ -20,12 +20,12 @@ from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, JobdError, NotFound
 from actors.execution.moving.move_keeper import FindMoves
 from actors.model import keys
-from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
 from jobd.api.jobs.pools import waits_in, with_pool_waits
 from jobd.api.jobs.slot_reasons import slot_reasons
+from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.declaration import Routes

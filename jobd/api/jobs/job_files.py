@@ -22,12 +22,12 @@ from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
-from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.base.reading import beside_loop
 from jobd.api.base.stamp import stamp
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.job_details import FileQuery, TaskQuery
+from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
 from jobd.api.routing.declaration import Routes

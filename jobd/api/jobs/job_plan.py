@@ -8,13 +8,13 @@ from actors.core.job.applied import already_applied
 from actors.core.spec import job_schema
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning
-from jobd.api.routing.private_variables import may_compare
 from jobd.api.base.problem import places_of
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.jobs.applying import applying_of
 from jobd.api.jobs.jobs import EXAMPLE, YAML, read_spec
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.private_variables import may_compare
 from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.view_builders.fires import cron_preview

@@ -17,10 +17,10 @@ from actors.core.job.output import output_of, text_of_output
 from actors.core.store.view import View
 from actors.errors import JobdError
 from actors.model.job import TERMINAL
-from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
+from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.file_pieces import pieces_from

@@ -21,13 +21,13 @@ from actors.core.schedule.define import entry_of
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.spec import JobSpec, Trigger
-from jobd.api.routing.private_variables import has_values, without_values
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import check_present, view_of
 from jobd.api.jobs.copies import printed_source
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
+from jobd.api.routing.private_variables import has_values, without_values
 from jobd.api.routing.query import ReadQuery
 from jobd.api.triggers.triggers import name_of
 from jobd.api.view_builders.runs import pipeline_detail

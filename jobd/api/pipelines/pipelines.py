@@ -32,7 +32,6 @@ from actors.model.pipeline import PipelineSpec
 from actors.model.run import Run
 from actors.model.spec_warning import SpecWarning, marked
 from actors.model.token import granted
-from jobd.api.routing.private_variables import may_compare
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
@@ -45,6 +44,7 @@ from jobd.api.routing.call import Call, Reply, once
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import forbidden, named
+from jobd.api.routing.private_variables import may_compare
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
 from jobd.api.routing.submitter import origin_in, saver_of, submitter_of

@@ -14,8 +14,8 @@ from typing import Any, Final, TypeVar, cast
 import msgspec
 from msgspec.structs import asdict, replace
 
-from jobd.api.routing.principal import Principal
 from jobd.api.routing.call import Answer, Items, Reply, Stream
+from jobd.api.routing.principal import Principal
 
 T = TypeVar("T")
 

@@ -35,7 +35,6 @@ from actors.errors import (
     PreconditionFailed,
     Unavailable,
 )
-from jobd.api.routing.private_variables import answer_without_values
 from jobd.api.base.audit import SUBJECT_CHARS, Origin, recorded
 from jobd.api.base.catch_up import Barrier, CatchUp, catch_up_of_request
 from jobd.api.base.exchange import PATH_PARAMETER
@@ -53,6 +52,7 @@ from jobd.api.routing.call import (
 from jobd.api.routing.grants import Subject, check_grant, forbidden
 from jobd.api.routing.own_work import OWN_WORK
 from jobd.api.routing.principal import LOCAL, Principal, Scope
+from jobd.api.routing.private_variables import answer_without_values
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_query
 from jobd.api.routing.validity import Validity
 
