@@ -92,5 +92,6 @@ def _without_quote(warning: Any) -> Any:
     if isinstance(warning, str) and ".environment." in warning:
         return _QUOTED.sub(rf"\1{HIDDEN}", warning, count=1)
     if ".environment." in getattr(warning, "path", ""):
-        return replace(warning, message=_QUOTED.sub(HIDDEN, warning.message, count=1))
+        message, text = (_QUOTED.sub(HIDDEN, t, count=1) for t in (warning.message, warning.text))
+        return replace(warning, message=message, text=text)
     return warning
