@@ -43,11 +43,12 @@ name: %s
 %s: {{PLAIN: {CANARY}}}
 """
 READS = [route for route in ROUTES if route.method == "GET" and route.scope == "read"]
-# These routes need things that have no variables, and that the node doesn't have.
+# These routes show things without a spec, which the node doesn't have.
 WITHOUT_SUBJECT = {
     *("get_output", "get_artifact", "list_job_files", "get_job_file", "get_job_archive"),
     *("get_topic", "list_records", "fetch_batches", "tail_topic", "list_groups", "get_group"),
     *("get_value", "get_module", "get_dataset", "get_workspace", "get_pool", "get_map"),
+    *("get_backfill", "get_deploy"),
 }
 
 
@@ -116,7 +117,7 @@ class Coop(Shop):
             "compare_jobs": [[("job", each) for each in self.jobs]],
             "get_job_source": [[], [("resume", "true")]],
             "get_trigger_source": [[], [("with_trigger", "true")]],
-            "list_referrers": [[("secret", "db")]],
+            "list_referrers": [[("to", "secret/db")]],
         }.get(route.operation, [[]])
         choices = [self.names.get(name, ["0"]) for name in route.parameters]
         for query, *values in product(queries, *choices):
