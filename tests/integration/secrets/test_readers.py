@@ -11,7 +11,7 @@ import pytest
 
 from tests.integration.job_files.conftest import fetch
 from tests.integration.node_process import NodeProcess, running
-from tests.integration.secrets.test_secrets import log_of, put, with_secret
+from tests.integration.secrets.helpers import log_of, put, with_secret
 
 PASSWORD = "correct-horse-battery"
 LARGE = """printf '{"db": "%s", "pad": "%060000d"}' "$TOKEN" 0 | tee run.log >"$JOBD_OUTPUT" """

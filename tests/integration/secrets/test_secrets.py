@@ -13,28 +13,13 @@ from typing import Any
 import pytest
 
 from tests.integration.node_process import NodeProcess, Refused, running, until
-
-SECRET = "kD9/zq+Rw7 ünique"
-BYTES = {"Content-Type": "application/octet-stream"}
+from tests.integration.secrets.helpers import BYTES, SECRET, log_of, put, with_secret
 
 
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[NodeProcess]:
     with running(tmp_path / "data", "--slots", "2") as started:
         yield started
-
-
-def put(node: NodeProcess, name: str, value: str = SECRET, **headers: str) -> Any:
-    named = {key.replace("_", "-"): text for key, text in headers.items()}
-    return node.call("PUT", f"/secrets/{name}", value.encode(), BYTES | named)
-
-
-def with_secret(node: NodeProcess, shell: str, **spec: Any) -> str:
-    return node.submit(shell=shell, environment={"TOKEN": {"secret": "db"}}, **spec)
-
-
-def log_of(node: NodeProcess, job_id: str) -> str:
-    return "".join(record["text"] for record in node.logs(job_id))
 
 
 def forms(value: str) -> list[bytes]:

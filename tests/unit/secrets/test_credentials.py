@@ -42,7 +42,7 @@ def test_a_credential_is_found(variable):
     "variable",
     [
         "PGPASSWORD=eleven-long",
-        "PWD=/home/me/project",
+        "PWD=/srv/shop/project",
         "PASSWORD_FILE=/run/secrets/db",
         "SECRET_NAME=shop-db-password",
         "PRIVATE_KEY=~/.ssh/id_ed25519",
