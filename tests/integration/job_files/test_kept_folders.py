@@ -10,7 +10,7 @@ from functools import partial
 import pytest
 
 from actors.core.text.sizes import size_text
-from actors.errors import NotFound
+from actors.errors import Forbidden, NotFound
 from jobd.client import Client
 from tests.integration.faults.full_disk import fill
 from tests.integration.job_files.conftest import fetch, kept_files, succeeded, work_directories
@@ -133,5 +133,5 @@ def test_a_model_that_a_full_worker_cannot_collect_downloads_intact(voter_and_wo
     with client_of(voter) as client:
         assert client.download_files(job["id"], to=tmp_path / "again").size_bytes == size_bytes
     reader = voter.call("POST", "/tokens", {"name": "reader", "scopes": ["read"]})["token"]
-    with client_of(voter, reader) as client, pytest.raises(NotFound):  # it looks for a result
+    with client_of(voter, reader) as client, pytest.raises(Forbidden, match="need the scope run"):
         client.download_files(job["id"], to=tmp_path / "reader")
