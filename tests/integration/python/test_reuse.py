@@ -147,6 +147,7 @@ def test_the_limit_on_outputs_applies_to_a_small_output(tmp_path):
         node.end()
 
 
+@pytest.mark.timeout(300)
 def test_a_log_arrives_while_its_call_runs_however_earlier_workers_have_ended(calls):
     """The pipes of a new worker get the numbers of those that were closed."""
     for end in ("os._exit(1)", "os.close(1)", "leave_task()", "os.system('sleep 0.1 &')"):

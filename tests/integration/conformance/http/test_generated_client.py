@@ -7,6 +7,8 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
 
@@ -28,6 +30,7 @@ print(ended.state, *(line.text for line in read_logs.sync(id_, client=client).it
 """
 
 
+@pytest.mark.timeout(300)  # generating the client takes a core for half a minute
 def test_a_generated_client_runs_a_job(tmp_path: Path) -> None:
     generator = TOOLS / "openapi-python-client"
     need("schemathesis", generator.exists(), "scripts/setup schemathesis installs the generator")
