@@ -70,6 +70,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     # The JSON of `inputs` and `outputs`, if it has a number such as 1.10, whose text they lose.
     inputs_text: str = ""
     outputs_text: str = ""
+    withheld: bool = False  # it may pass on a withheld output; see `actors/core/job/output.py`
 
     @property
     def repeats(self) -> str:

@@ -280,6 +280,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     # the keys that only preserve the earlier defaults; see `added_keys.py`
     added: Annotated[tuple[str, ...], UNCACHED] = ()
     has_own_umask: Annotated[bool, UNCACHED] = False
+    # added by the node if the job may have got a withheld output; see `actors/core/job/output.py`
+    withheld: Annotated[bool, UNCACHED] = False
 
     @property
     def command_line(self) -> tuple[str, ...]:

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from actors import limits
 from actors.core.broadcast.targets import share
-from actors.core.job.output import output_of, value_of_output
+from actors.core.job.output import is_withheld, output_of, value_of_output
 from actors.core.job.stopping.failure_text import failure_text
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
@@ -80,6 +80,12 @@ def outputs(view: View, record: Broadcast) -> list[tuple[Member, Any]]:
             "(BROADCAST_RESULT_BYTES); read each one with `jobctl job output`"
         )
     return [(member, read_output(view, member.job)) for member in ok]
+
+
+def has_withheld_output(view: View, record: Broadcast) -> bool:
+    """Return whether a broadcast's result may contain a secret."""
+    jobs = (*(member.job for member in record.members), record.reducer_job)
+    return any(is_withheld(view, job_id) for job_id in jobs if job_id)
 
 
 def output_bytes(view: View, job_id: str) -> int:

@@ -19,7 +19,13 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.broadcast.draft import Draft
-from actors.core.broadcast.members import output_bytes, outputs, read_output, status
+from actors.core.broadcast.members import (
+    has_withheld_output,
+    output_bytes,
+    outputs,
+    read_output,
+    status,
+)
 from actors.core.broadcast.record import reducer_id
 from actors.core.broadcast.strategies import combine
 from actors.core.history.history_port import ReduceQuery
@@ -44,6 +50,7 @@ def begin_reducing(draft: Draft, new_id: Callable[[], str]) -> None:
     draft.change(state="reducing", since_ms=draft.now_ms)
     if strategy == "js":
         spec, job_id = draft.spec(reducer_id(draft.group_id)), new_id()
+        spec = replace(spec, withheld=has_withheld_output(draft.view, draft.record))
         try:
             draft.submit(replace(spec, input={"results": _rows(found)}, has_input=True), job_id)
         except OverflowError:

@@ -9,10 +9,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core.dag.definition import PipelinePlan
 from actors.core.dag.standing import Census, Standing
 from actors.core.dag.values import Values
+from actors.core.job.output import is_withheld
 from actors.core.job.spans import run_span
 from actors.core.spec.effort import Effort
 from actors.core.store.txn import Check, Op, Txn, absent, at
@@ -125,6 +128,8 @@ class Draft:
             census = self.census(name)
             census.take(index, census.open.get(index), step)
         self._events.append(self._step_event(name, step, index))
+        if step.state == "succeeded" and not self.run.withheld and self._is_withheld(step):
+            self.put_run(replace(self.run, withheld=True))
 
     def put_run(self, run: Run, word: str = "") -> None:
         """Write the run's record, and emit an event if `word` names one."""
@@ -172,6 +177,13 @@ class Draft:
     def _add(self, key: str, value: bytes | None) -> None:
         self._ops[key] = value
         self._bytes += len(key) + len(value or b"")
+
+    def _is_withheld(self, step: Step) -> bool:
+        if step.job:
+            return is_withheld(self.view, step.job)
+        source = step.run or step.reused  # a reused map has its members in that run
+        entry = self.view.get(keys.run(source)) if source else None
+        return entry is not None and entry.record.withheld
 
     def _step_event(self, name: str, step: Step, index: int | None) -> EventDraft:
         data: dict[str, Any] = {"run": self.run_id, "pipeline": self.run.pipeline, "step": name}

@@ -128,6 +128,7 @@ def repeat_of(
         cause=retried(old_id, old.cause),
         labels=old.labels,
         no_cache=old.no_cache,
+        withheld=old.withheld,
         latest=latest,
         commits=(commits or {}) if latest else commits_of_run(view, old),
     )

@@ -433,9 +433,10 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
         files = with_jobs(draft.view, draft.run_id, draft.steps, spec.files)
         files = with_datasets(draft.view, run, files)
         head = draft.view.get(keys.definition(run.definition))
+        origin = head.record.origin if head else None
         accepted = accept(
             draft.view,
-            msgspec.structs.replace(spec, files=files, origin=head.record.origin if head else None),
+            msgspec.structs.replace(spec, files=files, origin=origin, withheld=run.withheld),
             job_id,
             now_ms=now_ms,
             principal=run.principal,
@@ -544,6 +545,7 @@ def _sub_run(
             timeout_ms=timeout_ms,
             of=(draft.run_id, spec.name),
             no_cache=run.no_cache or _is_repeated(run, spec.name),
+            withheld=run.withheld,
         )
     except Busy as error:
         raise _Unstartable("busy", error.message) from None

@@ -74,6 +74,7 @@ def trigger(
     repeats: str = "",
     timeout_ms: int = 0,
     date: str = "",
+    withheld: bool = False,
 ) -> Txn | NotBegun:
     """Return the transaction that starts a run of a pipeline.
 
@@ -109,6 +110,7 @@ def trigger(
         resumes=resumes,
         timeout_ms=timeout_ms,
         date=date,
+        withheld=withheld,
     )
     if repeats and (reuses := runs_to_reuse(view, repeats)):
         run = replace(run, parent_run=repeats, rerun_from="failed", reuses=reuses, latest=True)

@@ -2,6 +2,10 @@
 
 A file that other steps of a run may use is also stored as a blob, under the file's digest. A failed
 task's record names the file of a rejected output, for inspection only: it is never an input.
+
+No file is searched for secrets, so an output in a file is *withheld* from readers if its job had
+secrets. A run whose step has such an output is `withheld` from then on, and so are the jobs and
+sub-runs that it starts afterwards. Their records keep that mark, because the history has no links.
 """
 
 from __future__ import annotations
@@ -13,6 +17,7 @@ from typing import Any, Final
 import msgspec
 
 from actors import limits
+from actors.core.python.tags import FILE
 from actors.core.records import content
 from actors.core.spec.ignored_codes import refusal_text
 from actors.core.store.view import View
@@ -22,6 +27,7 @@ from actors.model.job import Job, Output
 from actors.model.notice import Notice
 
 TRUNCATED_OUTPUT: Final = "truncated_output"
+_NAMES_FILE: Final = f'"{FILE}":'.encode()
 _ONE_LIST: Final = "to keep them all, write one list, for example with `jq -s`"
 SEVERAL_DOCUMENTS: Final = refusal_text(
     TRUNCATED_OUTPUT, "$JOBD_OUTPUT has several JSON documents, but a job has one output", _ONE_LIST
@@ -97,6 +103,18 @@ def text_of_output(view: View, job_id: str, task: int, output: Output) -> bytes 
     if output.json is None and _is_content(view, keys.output(job_id, task), output):
         return content.text_of(view, output.digest or "")
     return output.json
+
+
+def is_withheld(view: View, job_id: str, task: int | None = None) -> bool:
+    """Return whether the output of a task, or else of any task, may contain a secret."""
+    spec = view.get(keys.spec(job_id))
+    if spec is None:
+        return False
+    if spec.record.withheld or not spec.record.secret_names:
+        return spec.record.withheld
+    tasks = range(spec.record.tasks) if task is None else (task,)
+    outputs = filter(None, (output_of(view, job_id, each) for each in tasks))
+    return any(output.json is None or _NAMES_FILE in output.json for output in outputs)
 
 
 def is_only_a_file(view: View, job_id: str, task: int) -> bool:

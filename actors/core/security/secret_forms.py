@@ -2,7 +2,7 @@
 
 The encodings are base64 (RFC 4648, both alphabets, at any position in the encoded data), percent
 encoding (RFC 3986, also with `+` for a space), JSON, Python's `repr` and the quotes of a shell.
-The keys within a JSON key file count as secrets of their own.
+The keys within a JSON key file are masked by themselves too. They are a guess, so they fail no job.
 This does not stop a job that wants to leak its secret, which it can always write backwards.
 
 This module imports only the standard library, because Python jobs use it on the workers of a pool.
@@ -38,12 +38,13 @@ _URL_ALPHABET: Final = bytes.maketrans(b"+/", b"-_")
 
 
 def forms_of(value: str) -> set[bytes]:
+    """Return the texts to mask for a value: its own forms, and those of the keys within it."""
+    return own_forms_of(value).union(*map(own_forms_of, keys_in_json(value.strip())))
+
+
+def own_forms_of(value: str) -> set[bytes]:
     """Return the texts that tell a value; blanks and line ends around it don't count."""
     core = value.strip()
-    return _forms(core).union(*map(_forms, keys_in_json(core)))
-
-
-def _forms(core: str) -> set[bytes]:
     raw = core.encode()
     forms = {raw, b" ".join(raw.split()), *_base64(raw), *_percent(raw), *_json(core)}
     forms.update(form.encode() for form in _quoted(core))
@@ -67,9 +68,13 @@ class Masker:
     def _redactor(self) -> Redactor:
         return Redactor({form for value in self._values for form in forms_of(value)})
 
+    @cached_property
+    def _finder(self) -> Redactor:
+        return Redactor({form for value in self._values for form in own_forms_of(value)})
+
     def finds(self, data: bytes) -> bool:
         """Return whether some bytes contain a secret."""
-        return self._redactor.finds(data)
+        return self._finder.finds(data)
 
     def masked(self, text: str) -> str:
         """Return a text without the secrets."""

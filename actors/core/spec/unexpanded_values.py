@@ -40,6 +40,8 @@ _EXPANDS: Final = re.compile(
 _BEFORE_LINE: Final = re.compile(r"-[a-z]{0,3}[cex]|--(cmd|command|exec|run|wrap)(=.*)?", re.DOTALL)
 _BEFORE_SSH_FILE: Final = ("-F", "-S", "-i")  # OpenSSH expands the `~` in these paths
 _OPTION: Final = re.compile(r"^[\w-]+=")
+# Readers see warnings, so this one quotes no part of the variable's value.
+_IN_VALUE: Final = "$NAME, $(command) or ~ in the value"
 _EXPORT: Final = "export the variable in a shell script"
 _USE_SHELL: Final = "run the command in a shell"
 
@@ -48,12 +50,12 @@ def unexpanded_values(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield the values in which `$NAME`, `$(command)` or `~` will reach the program unchanged."""
     environment = job.get("environment")
     for name, value in environment.items() if isinstance(environment, dict) else ():
-        if isinstance(value, str) and (found := _EXPANSION.search(value)):
+        if isinstance(value, str) and _EXPANSION.search(value):
             # A program may run a variable with several words as a command line.
             certain = _CERTAIN.search(value) if " " not in _CERTAIN.sub("", value) else None
             extends_itself = not {f"${name}", f"${{{name}}}"}.isdisjoint(value.split(":"))
             kind = Refusal if certain or extends_itself else Notice
-            yield ("environment", name), _notice(kind, (certain or found)[0], _EXPORT)
+            yield ("environment", name), _notice(kind, _IN_VALUE, _EXPORT)
     words = command_words(job)
     if any(sign in word for _, word in words for sign in "$`~"):
         yield from _in_command(words)

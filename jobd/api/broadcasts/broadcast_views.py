@@ -13,6 +13,7 @@ from actors import limits
 from actors.core.broadcast import members
 from actors.core.broadcast.notices import broadcast_notices
 from actors.core.broadcast.strategies import BUILT_IN, Combined, combine
+from actors.core.job.output import is_withheld
 from actors.core.records import content
 from actors.core.store.view import View
 from actors.errors import InvalidInput, TooLarge
@@ -53,6 +54,7 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         **asdict(broadcast_view(view, group_id, record)),
         partial_result=None if digest else so_far.value,
         result=msgspec.Raw(content.text_of(view, digest)) if digest else None,
+        withheld=members.has_withheld_output(view, record),
         conflicts=list(so_far.conflicts),
         reducer_job=record.reducer_job or None,
         ok=nodes["ok"],
@@ -75,4 +77,5 @@ def _nodes(view: View, record: Broadcast) -> Iterator[NodeResult]:
             with suppress(InvalidInput, TooLarge):
                 output, omitted = members.read_output(view, member.job), False
                 room -= size
-        yield NodeResult(member.node, member.name, member.job or None, *status, output, omitted)
+        shown = (*status, output, omitted, is_withheld(view, member.job))
+        yield NodeResult(member.node, member.name, member.job or None, *shown)

@@ -151,8 +151,8 @@ async def _follow(gateway: Gateway, group_id: str) -> Items:
         if detail.state in BROADCAST_TERMINAL:
             yield [*items, Item("end", detail)]
             return
-        fields = [getattr(detail, name) for name in BroadcastProgress.__struct_fields__]
-        yield [*items, Item("progress", BroadcastProgress(*fields))]
+        fields = {name: getattr(detail, name) for name in BroadcastProgress.__struct_fields__}
+        yield [*items, Item("progress", BroadcastProgress(**fields))]
         while not has_changed():
             await gateway.broadcasts.wait_until(group_id, has_changed, HEARTBEAT_S)
             if not has_changed():

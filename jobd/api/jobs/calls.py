@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.job.children.calls import has_slept
-from actors.core.job.output import output_of, text_of_output
+from actors.core.job.output import is_withheld, output_of, text_of_output
 from actors.core.store.view import View
 from actors.errors import Forbidden, InvalidSpec, NotFound, Problem
 from actors.model import keys
@@ -177,4 +177,4 @@ def _view(
     if child.record.tasks == 1 and (output := output_of(view, call.job, 0)) is not None:
         text = text_of_output(view, call.job, 0, output) if outputs else None
         shown = replace(shown, output_bytes=output.size_bytes, output_json=text and text.decode())
-    return replace(shown, state=child.record.state)
+    return replace(shown, state=child.record.state, withheld=is_withheld(view, call.job, 0))

@@ -146,12 +146,15 @@ def _rows(
     job, spec = find_job(view, job_id).record, with_shared_code(view, spec_of(view, job_id))
     labels = {k: v for k, v in spec.labels.items() if k not in (RANGE, REPEATS, TOTAL)}
     written = written_job(replace(spec, labels=labels)) | origin_values(spec.origin)
-    written = written if has_values else without_values(written)
+    if not has_values:
+        written = {} if spec.withheld else without_values(written)
     parameters = parameters_of(written)
     for task in range(job.tasks):
         progress, stored = progress_of(view, job_id, task), output_of(view, job_id, task)
         if stored is not None and stored.json is None:
             warnings.add("large outputs were left out (INLINE_OUTPUT_BYTES)")
+        if spec.withheld and not has_values:
+            stored = None
         output = _decoded(stored.json, warnings) if stored and stored.json else None
         unstarted = job.state if job.state in TERMINAL else "pending"
         row = ComparedJob(

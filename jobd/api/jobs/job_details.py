@@ -25,7 +25,7 @@ from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
 from jobd.api.jobs.pools import waits_in, with_pool_waits
 from jobd.api.jobs.slot_reasons import slot_reasons
-from jobd.api.jobs.withheld_files import check_may_download
+from jobd.api.jobs.withheld_files import check_may_download, check_may_see_output
 from jobd.api.routing.call import Call, File, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, read_number
 from jobd.api.routing.declaration import Routes
@@ -207,11 +207,10 @@ async def get_output(call: Call[FileQuery, None]) -> Reply | File | Pieces:
             f"the output of task {task} of job {job_id} was rejected",
             remedy="the rejected output is kept: see `jobctl job output-files JOB output`",
         )
+    await check_may_see_output(call, task)
     text = text_of_output(view, job_id, task, output)
     if text is None:
         return await _file(call, view, output.size_bytes, JSON)
-    if output.json is None or file_of_output(text):
-        await check_may_download(call)
     if name := file_of_output(text):
         digest, file = await result_file(call.gateway, job_id, task, name)
         pieces = call.gateway.job_files.read(digest, file, call.query.offset)
@@ -254,6 +253,7 @@ async def get_artifact(call: Call[FileQuery, None]) -> File | Pieces:
     view = await view_of(call.gateway, job_id)
     for found in output_files_of(view, job_id):
         if (found.name, found.task) == (name, call.query.task):
+            await check_may_download(call)
             return await _file(call, view, found.size_bytes, "application/octet-stream", name)
     raise NotFound(f"job {job_id} has no output file {name!r}")
 
@@ -261,7 +261,6 @@ async def get_artifact(call: Call[FileQuery, None]) -> File | Pieces:
 async def _file(
     call: Call[FileQuery, None], view: View, size_bytes: int, content_type: str, name: str = ""
 ) -> File | Pieces:
-    await check_may_download(call)
     offset, rest_bytes = call.query.offset, call.query.rest_of(size_bytes)
     found = await large_output(call.gateway, view, call.path("id"), call.query.task, offset)
     if isinstance(found, Path):

@@ -20,7 +20,7 @@ from actors.model.job import TERMINAL
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
-from jobd.api.jobs.withheld_files import check_may_download
+from jobd.api.jobs.withheld_files import check_may_see_output
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.file_pieces import pieces_from
@@ -71,10 +71,7 @@ async def get_outcome(call: Call[OutcomeQuery, None]) -> Reply | Pieces:
     job_id = call.path("id")
     wait_s = None if call.query.wait is None else wait_seconds(call.query.wait)
     await wait_for_job(call, job_id, "terminal", wait_s)
-    if not call.principal.sees_values:
-        output = output_of(await view_of(call.gateway, job_id), job_id, 0)
-        if output is not None and (output.json is None or _IN_FILE.search(output.json)):
-            await check_may_download(call)
+    await check_may_see_output(call)
     return await outcome_of(call.gateway, job_id)
 
 

@@ -24,10 +24,11 @@ from actors.model.spec import JobSpec, Trigger
 from jobd.api.base.reading import beside_loop
 from jobd.api.history.past_jobs import check_present, view_of
 from jobd.api.jobs.copies import printed_source
+from jobd.api.jobs.withheld_files import withheld
 from jobd.api.jobs.written_job import written_job
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.private_variables import has_values, without_values
+from jobd.api.routing.private_variables import has_values, is_reader, without_values
 from jobd.api.routing.query import ReadQuery
 from jobd.api.triggers.triggers import name_of
 from jobd.api.view_builders.runs import pipeline_detail
@@ -65,6 +66,8 @@ async def get_job_source(call: Call[JobSourceQuery, None]) -> Reply:
     view = await view_of(call.gateway, call.path("id"))
     entry = view.get(keys.spec(call.path("id")))
     assert entry is not None, "a job has its spec"
+    if entry.record.withheld and is_reader(call.principal):
+        raise withheld(call.path("id"))
     resumed = resumed_spec(view, call.path("id")) if call.query.resume else None
     spec = with_shared_code(view, resumed or entry.record)
     labels = printed_labels(spec, "" if resumed else call.path("id"))

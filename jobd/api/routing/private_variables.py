@@ -1,15 +1,15 @@
-"""Hide the values of variables from a principal that can't submit jobs.
+"""Hide the values of variables, and data that may hold secrets, from those who can't submit jobs.
 
-`perform` passes every response to such a principal through `without_values`, so a new route or
+`perform` passes every response to such a principal through `answer_for`, so a new route or
 field is covered by default. Only a handler that turns a spec into text, or that compares two specs,
 has to call this module itself.
 """
 
 from __future__ import annotations
 
-import re
+from collections.abc import Callable
 from contextlib import aclosing
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, NamedTuple, TypeVar, cast
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -27,34 +27,44 @@ _DATA: Final = frozenset(
         *("result", "partial_result", "data", "value", "filter", "labels"),
     )
 )
-# A warning about a variable quotes the part of its value that looks like `$NAME`.
-_QUOTED: Final = re.compile(r"(^\S*\.environment\.\w+: |^).*(?= is not expanded here)")
+# These fields are emptied in a view that is `withheld` (see `actors/core/job/output.py`).
+_WITHHELD: Final[dict[str, Any]] = {
+    **dict.fromkeys(("output", "output_json", "outputs", "result", "partial_result")),
+    "command": "",
+    "spec": {},
+    "inputs": {},
+    "inputs_summary": "",
+}
 _NESTED: Final = (msgspec.Struct, dict, list)
 
 
-def answer_without_values(answer: Answer) -> Answer:
-    """Return an answer in which no variable has its value."""
+def is_reader(principal: Principal) -> bool:
+    """Return whether a principal reads everyone's work, but can't submit any.
+
+    A narrow token and an isolated job reach only their own work, and get its results.
+    """
+    return bool(principal.scopes) and not principal.sees_values
+
+
+def answer_for(principal: Principal, answer: Answer) -> Answer:
+    """Return an answer without the values that a principal may not see."""
+    if principal.sees_values:
+        return answer
+    hide = _Hiding(HIDDEN, empties_withheld=is_reader(principal)).applied
     if isinstance(answer, Reply):
-        return replace(answer, value=without_values(answer.value))
-    return Stream(_items(answer.items)) if isinstance(answer, Stream) else answer
+        return replace(answer, value=hide(answer.value))
+    return Stream(_items(answer.items, hide)) if isinstance(answer, Stream) else answer
 
 
-async def _items(items: Items) -> Items:
+async def _items(items: Items, hide: Callable[[Any], Any]) -> Items:
     async with aclosing(items) as batches:
         async for batch in batches:
-            yield [item._replace(data=without_values(item.data)) for item in batch]
+            yield [item._replace(data=hide(item.data)) for item in batch]
 
 
 def without_values(shown: T, instead: str | None = HIDDEN) -> T:
     """Return a view or a spec whose variables have only their names, at any depth."""
-    if isinstance(shown, msgspec.Struct):
-        changes = _changes(asdict(shown), instead)
-        return replace(shown, **changes) if changes else shown
-    if isinstance(shown, dict):
-        return cast("T", shown | _changes(shown, instead))
-    if isinstance(shown, list):
-        return cast("T", [without_values(item, instead) for item in shown])
-    return shown
+    return _Hiding(instead).applied(shown)
 
 
 def has_values(spec: dict[str, Any]) -> bool:
@@ -70,28 +80,35 @@ def may_compare(principal: Principal, spec: dict[str, Any]) -> bool:
     return principal.sees_values or not has_values(spec)
 
 
-def _changes(fields: dict[str, Any], instead: str | None) -> dict[str, Any]:
-    return {
-        key: _field(key, value, instead)
-        for key, value in fields.items()
-        if value and isinstance(value, _NESTED) and key not in _DATA
-    }
+class _Hiding(NamedTuple):
+    instead: str | None  # of each value
+    empties_withheld: bool = False
 
+    def applied(self, shown: T) -> T:
+        if isinstance(shown, msgspec.Struct):
+            fields = asdict(shown)
+            changes = self._changes(fields)
+            if self.empties_withheld and fields.get("withheld"):
+                changes |= {key: empty for key, empty in _WITHHELD.items() if key in fields}
+            return replace(shown, **changes) if changes else shown
+        if isinstance(shown, dict):
+            return cast("T", shown | self._changes(shown))
+        if isinstance(shown, list):
+            return cast("T", list(map(self.applied, shown)))
+        return shown
 
-def _field(key: str, value: Any, instead: str | None) -> Any:
-    if key == "environment" and isinstance(value, dict):  # a mapping in it names a secret
-        return {name: each if isinstance(each, dict) else instead for name, each in value.items()}
-    if key == "jobs" and isinstance(value, dict):  # a step may have any name, such as `input`
-        return {name: without_values(step, instead) for name, step in value.items()}
-    if key == "warnings" and isinstance(value, list):
-        return list(map(_without_quote, value))
-    return without_values(value, instead)
+    def _changes(self, fields: dict[str, Any]) -> dict[str, Any]:
+        return {
+            key: self._field(key, value)
+            for key, value in fields.items()
+            if value and isinstance(value, _NESTED) and key not in _DATA
+        }
 
-
-def _without_quote(warning: Any) -> Any:
-    if isinstance(warning, str) and ".environment." in warning:
-        return _QUOTED.sub(rf"\1{HIDDEN}", warning, count=1)
-    if ".environment." in getattr(warning, "path", ""):
-        message, text = (_QUOTED.sub(HIDDEN, t, count=1) for t in (warning.message, warning.text))
-        return replace(warning, message=message, text=text)
-    return warning
+    def _field(self, key: str, value: Any) -> Any:
+        if key == "environment" and isinstance(value, dict):  # a mapping in it names a secret
+            return {
+                k: each if isinstance(each, dict) else self.instead for k, each in value.items()
+            }
+        if key == "jobs" and isinstance(value, dict):  # a step may have any name, such as `input`
+            return {name: self.applied(step) for name, step in value.items()}
+        return self.applied(value)

@@ -52,7 +52,7 @@ from jobd.api.routing.call import (
 from jobd.api.routing.grants import Subject, check_grant, forbidden
 from jobd.api.routing.own_work import OWN_WORK
 from jobd.api.routing.principal import LOCAL, Principal, Scope
-from jobd.api.routing.private_variables import answer_without_values
+from jobd.api.routing.private_variables import answer_for
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_query
 from jobd.api.routing.validity import Validity
 
@@ -211,8 +211,7 @@ async def perform(route: Route, gateway: Gateway, clock: Clock, request: Request
 
     The token is checked again after each long wait: for the body, for news, or for a transfer.
     """
-    answer = await _perform(route, gateway, clock, request)
-    return answer if request.principal.sees_values else answer_without_values(answer)
+    return answer_for(request.principal, await _perform(route, gateway, clock, request))
 
 
 async def _perform(route: Route, gateway: Gateway, clock: Clock, request: Request) -> Answer:

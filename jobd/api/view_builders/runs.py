@@ -237,6 +237,7 @@ def _run(view: View, run_id: str, run: Run, revision: int, steps: dict[str, int]
         "revision": revision,
         "archived": view.get(keys.run(run_id)) is None,
         "date": run.date or None,
+        "withheld": run.withheld,
         "caller": run.caller or None,
         "inputs_summary": _inputs_summary(view, run),
     }

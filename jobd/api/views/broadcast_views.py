@@ -24,6 +24,7 @@ class NodeResult(msgspec.Struct, frozen=True):
     detail: str
     output: Any = None
     output_omitted: bool = False
+    withheld: bool = False
 
 
 class BroadcastView(msgspec.Struct, frozen=True):
@@ -46,13 +47,17 @@ class BroadcastView(msgspec.Struct, frozen=True):
         return self.group_id
 
 
-class BroadcastProgress(BroadcastView, frozen=True):
-    """Until it has succeeded, `partial_result` is a built-in strategy over the outputs so far."""
+class BroadcastProgress(BroadcastView, frozen=True, kw_only=True):
+    """Until it has succeeded, `partial_result` is a built-in strategy over the outputs so far.
+
+    If it is `withheld`, you need the scope `run` to see its results.
+    """
 
     partial_result: Any
+    withheld: bool = False
 
 
-class BroadcastDetail(BroadcastProgress, frozen=True):
+class BroadcastDetail(BroadcastProgress, frozen=True, kw_only=True):
     """A broadcast and its nodes. `conflicts` lists the paths where `merge` found differences.
 
     `notices` are the warnings of its jobs. `warnings` has only some of them, as text.

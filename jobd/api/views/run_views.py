@@ -100,6 +100,7 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     `inputs_summary` is a short form of its inputs for people to read, such as `env=prod`. `gates`
     lists the first three steps that need approval. `caller` is the id of the narrow token that
     started the run, if any. An `archived` run is only in the history, and can't be rerun.
+    If it is `withheld`, you need the scope `run` to see its inputs and outputs.
     """
 
     id: str
@@ -124,6 +125,7 @@ class RunView(msgspec.Struct, frozen=True, kw_only=True):
     gates: list[WaitingGate] = []
     caller: str | None = None
     archived: bool = False
+    withheld: bool = False
 
 
 class RunDetail(RunView, frozen=True, kw_only=True):

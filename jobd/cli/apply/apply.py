@@ -14,7 +14,7 @@ from typing import Any, Final
 
 import click
 
-from actors.errors import Conflict, Forbidden, InvalidSpec, JobdError
+from actors.errors import Conflict, Forbidden, InvalidInput, InvalidSpec, JobdError
 from actors.model.ids import NAME_RE
 from jobd.cli.apply.absent_programs import note_absent_modules, note_absent_scripts
 from jobd.cli.apply.applied import Applied, name_of, operation_on, set_of
@@ -65,7 +65,7 @@ from jobd.cli.specs.documents import (
 from jobd.cli.specs.file_notes import holding_file_notes
 from jobd.cli.specs.working_directory import settle_document
 from jobd.client.endpoints import Ops
-from jobd.files.local_paths import jobs_in
+from jobd.files.local_paths import has_project, jobs_in
 
 DIFFERENT: Final = 1
 _APPLIED: Final[tuple[Column, ...]] = (
@@ -214,7 +214,19 @@ def validate(files: tuple[str, ...], recursive: bool) -> None:
     for document in documents:
         note_absent_scripts(document)
         note_absent_modules(document)
+        _check_projects(document)
     say_outcome(f"{len(documents)} spec{'s are' if len(documents) > 1 else ' is'} valid")
+
+
+def _check_projects(document: Document) -> None:
+    for job in filter(has_project, jobs_in(values_of(document))):
+        from jobd.files.projects.project import check_listed_packages
+
+        try:
+            check_listed_packages(job, document.folder)
+        except InvalidInput as error:
+            message = f"{document.place}: {error.message}"
+            raise Failure(message, remedy=error.remedy, exit_code=INVALID_SPEC) from None
 
 
 @click.command(cls=SpecFilesCommand)

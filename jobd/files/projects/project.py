@@ -116,16 +116,11 @@ def with_project(
         )
     job, is_command = dict(job), job.get("type") == "command"
     written = os.fspath(job.pop("project"))
-    folder = (start / os.path.expanduser(written)).resolve()  # noqa: PTH111 - never raises
+    folder = _folder_at(written, start)
     has_chosen = job.get("extras") is not None
     choices = take_choices(job)
     packages = packages_of(folder, choices, is_command=is_command, may_be_none=continues)
-    if (count := len(packages.requirements)) > limits.PYTHON_DEPENDENCIES:
-        raise InvalidInput(
-            f"{folder / (requirements_file(folder) or '')} needs {count:,} packages, but a job can "
-            f"have at most {limits.PYTHON_DEPENDENCIES:,} (PYTHON_DEPENDENCIES)",
-            remedy="List only the packages that the job needs, or build an image with --build.",
-        )
+    _check_count(folder, packages)
     if requirements_file(folder) not in ("uv.lock", _REQUIREMENTS) and not packages.is_locked:
         _check_other_locks(folder, job)
     if not packages.is_locked and _CHOSEN_INDEX.isdisjoint(_variables_of(job)):
@@ -315,6 +310,26 @@ def packages_of(
             remedy="Run `uv lock`, or run a command: `jobctl run --project . -- python SCRIPT`.",
         )
     return with_own_packages(folder, extras)
+
+
+def check_listed_packages(job: dict[str, Any], start: Path) -> None:
+    """Refuse a `requirements.txt` that is too long for a job. Only uv could count a lock file."""
+    folder = _folder_at(job["project"], start)
+    if job.get("type") != "container" and requirements_file(folder) == _REQUIREMENTS:
+        _check_count(folder, listed_packages(folder / _REQUIREMENTS))
+
+
+def _folder_at(written: str, start: Path) -> Path:
+    return (start / os.path.expanduser(written)).resolve()  # noqa: PTH111 - never raises
+
+
+def _check_count(folder: Path, packages: Packages) -> None:
+    if (count := len(packages.requirements)) > limits.PYTHON_DEPENDENCIES:
+        raise InvalidInput(
+            f"{folder / (requirements_file(folder) or '')} needs {count:,} packages, but a job can "
+            f"have at most {limits.PYTHON_DEPENDENCIES:,} (PYTHON_DEPENDENCIES)",
+            remedy="List only the packages that the job needs, or build an image with --build.",
+        )
 
 
 def _check_other_locks(folder: Path, job: dict[str, Any]) -> None:

@@ -72,7 +72,7 @@ def test_run_list_suggests_runs_list(jobctl: Jobctl) -> None:
 def test_run_shows_the_warnings_of_a_spec(jobctl: Jobctl, tmp_path: Path) -> None:
     file = tmp_path / "job.yaml"
     file.write_text("{name: j, type: command, cmd: 'true', environment: {A: $B}}")
-    assert "$B is not expanded" in jobctl("run", "-f", str(file)).err
+    assert "in the value is not expanded" in jobctl("run", "-f", str(file)).err
 
 
 def test_any_bytes_and_long_lines_come_through(jobctl: Jobctl, tmp_path: Path) -> None:

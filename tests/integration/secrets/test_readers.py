@@ -6,11 +6,13 @@ import base64
 import copy
 import json
 from collections.abc import Iterator
+from itertools import product
 
 import pytest
 
+from jobd.api.table import ROUTES
 from tests.integration.job_files.conftest import fetch
-from tests.integration.node_process import NodeProcess, running
+from tests.integration.node_process import NodeProcess, Refused, running, until
 from tests.integration.secrets.helpers import log_of, put, with_secret
 
 PASSWORD = "correct-horse-battery"
@@ -50,6 +52,17 @@ def test_the_private_key_in_a_key_file_is_masked(node):
     assert [line for line in lines if line[:8] in log or line[-8:] in log] == []
 
 
+def test_a_string_from_a_key_file_in_an_output_fails_no_job(node):
+    key_id = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
+    put(node, "account", json.dumps({"private_key_id": key_id, "project_id": "my-shop-project"}))
+    variables = {"KEY": {"secret": "account"}}
+    script = f'''echo '{{"signed_by": "{key_id}"}}' | tee "$JOBD_OUTPUT"'''
+    part = node.submit(shell=script, environment=variables)
+    whole = node.submit(shell='echo "$KEY" >"$JOBD_OUTPUT"', environment=variables)
+    assert [node.ended(each)["state"] for each in (part, whole)] == ["succeeded", "failed"]
+    assert key_id not in log_of(node, part)
+
+
 def test_the_files_of_a_job_with_secrets_are_withheld_from_a_reader(node):
     reader, submitter = with_scopes(node, "read"), with_scopes(node, "read", "run")
     secret = with_secret(node, LARGE, artifacts=["run.log"])
@@ -70,3 +83,72 @@ def test_the_files_of_a_job_with_secrets_are_withheld_from_a_reader(node):
     assert reader.call("GET", f"/jobs/{secret}/files")["items"][0]["path"] == "run.log"
     assert reader.call("GET", f"/jobs/{small}/output") == 7
     assert reader.call("GET", f"/jobs/{small}/outcome")["result"] == 7
+
+
+def leaks(client: NodeProcess, ids: list[str], *canaries: str) -> set[str]:
+    """Return the operations that show a canary for some work, or in a list."""
+    found = set()
+    jobs = "&".join(f"job={job['id']}" for job in client.call("GET", "/jobs")["items"])
+    queries = {"compare_jobs": [jobs], "get_job": ["", "output=true"]}
+    for route in ROUTES:
+        is_endless = route.operation in ("stream_events", "stream_changes")
+        if route.method != "GET" or is_endless or not {"id"}.issuperset(route.parameters):
+            continue
+        if route.scope == "read":
+            paths = {route.path.format(id=each) for each in ids}
+            for path, query in product(paths, queries.get(route.operation, [""])):
+                body = fetch(client, f"{path}?{query}")[2]
+                if any(canary.encode() in body for canary in canaries):
+                    found.add(route.operation)
+    return found
+
+
+def test_a_reader_gets_no_large_output_or_variable_from_later_work_or_the_history(tmp_path):
+    variables = {"TOKEN": {"secret": "db"}, "PLAIN": "canary", "WITH_DOLLAR": "a:$canary"}
+    dump = {"type": "command", "shell": LARGE, "environment": variables}
+    copy_input = {"type": "command", "shell": 'cat "$JOBD_INPUT" >"$JOBD_OUTPUT"'}
+    inner = {
+        "inputs": {"type": "object", "properties": {"db": {"type": "string"}}},
+        "jobs": {"use": {"type": "command", "cmd": "true", "args": ["${inputs.db}"]}},
+    }
+    outer = {
+        "jobs": {
+            "dump": {"pipeline": "source"},
+            "copy": copy_input | {"input": {"db": "${steps.dump.output.all.db}"}},
+            "inner": {"pipeline": "inner", "input": {"db": "${steps.copy.output.db}"}},
+        },
+        "outputs": {"db": "${steps.copy.output.db}"},
+    }
+    source = {"jobs": {"dump": dump}, "outputs": {"all": "${steps.dump.output}"}}
+    with running(tmp_path / "data") as node:
+        put(node, "db", PASSWORD)
+        for name, spec in {"source": source, "inner": inner, "outer": outer}.items():
+            node.call("PUT", f"/pipelines/{name}", spec | {"name": name})
+        run_id = node.call("POST", "/pipelines/outer/trigger", {})["run_id"]
+        reduce = {"strategy": "js", "code": "export const main = (ctx) => ctx.input"}
+        broadcast = node.call("POST", "/broadcast", dump | {"name": "all", "reduce": reduce})
+        assert broadcast["state"] == "succeeded"
+        assert node.call("GET", f"/runs/{run_id}?wait=50s")["outputs"] == {"db": PASSWORD}
+        body = {"from": "inner"}
+        rerun = node.call("POST", f"/runs/{run_id}/rerun", body)["run_id"]
+        assert node.call("GET", f"/runs/{rerun}?wait=50s")["state"] == "succeeded"
+
+        reader, submitter = with_scopes(node, "read"), with_scopes(node, "read", "run")
+        listed = node.call("GET", "/jobs")["items"] + node.call("GET", "/runs")["items"]
+        ids = [broadcast["group_id"], *(each["id"] for each in listed)]
+        assert leaks(reader, ids, PASSWORD, "canary") == set()
+        assert leaks(submitter, ids, PASSWORD) >= {"get_run", "get_job", "get_broadcast"}
+        assert reader.call("GET", f"/runs/{run_id}")["state"] == "succeeded"
+        caller, grant = copy.copy(node), {"name": "caller", "only": ["pipeline/source"]}
+        caller.token = node.call("POST", "/tokens", grant)["token"]
+        own = caller.call("POST", "/pipelines/source/trigger", {})["run_id"]
+        assert caller.call("GET", f"/runs/{own}?wait=50s")["outputs"]["all"]["db"] == PASSWORD
+
+        node.stop()
+        node.lower(TERMINAL_KEEP_S=1, FINISHED_KEEP_S=1).start()
+        reader.url = submitter.url = node.url
+        until(lambda: not node.call("GET", "/status")["jobs"])
+        assert leaks(reader, ids, PASSWORD, "canary") == set()
+        assert leaks(submitter, ids, PASSWORD) >= {"get_run", "get_job"}
+        with pytest.raises(Refused, match="403"):
+            reader.call("POST", "/query", {"sql": "from jobs"})

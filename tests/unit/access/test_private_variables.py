@@ -6,12 +6,14 @@ import asyncio
 import json
 from collections.abc import Iterator
 from contextlib import aclosing, closing, suppress
+from datetime import UTC, datetime, timedelta
 from itertools import product
 from typing import Any
 
 import msgspec
 import pytest
 
+from actors.core.placement import PoolRoom
 from actors.errors import JobdError
 from jobd.api.base.audit import Origin
 from jobd.api.routing.call import Reply, Stream
@@ -19,6 +21,7 @@ from jobd.api.routing.principal import Principal
 from jobd.api.routing.route import Request, Route, encode_value, perform
 from jobd.api.table import ROUTES
 from tests.unit.access.narrow import Shop
+from tests.unit.memory.topics import topics_of
 
 CANARY = "canary"
 VARIABLES = {
@@ -36,6 +39,7 @@ TRIGGERS = {
     "on-event": {"event": "ping"},
     "on-request": {"webhook": {"path": "in", "auth": {"scheme": "none"}}},
     "served": {"serve": {"port": 8000}},
+    "on-record": {"stream": {"topic": "orders"}},
 }
 AS_TEXT = f"""\
 # The old password was {CANARY}.
@@ -43,25 +47,25 @@ name: %s
 %s: {{PLAIN: {CANARY}}}
 """
 READS = [route for route in ROUTES if route.method == "GET" and route.scope == "read"]
-# These routes show things without a spec, which the node doesn't have.
+# These routes return only files that a job has written or a person has pushed. The node has none.
 WITHOUT_SUBJECT = {
     *("get_output", "get_artifact", "list_job_files", "get_job_file", "get_job_archive"),
-    *("get_topic", "list_records", "fetch_batches", "tail_topic", "list_groups", "get_group"),
-    *("get_value", "get_module", "get_dataset", "get_workspace", "get_pool", "get_map"),
-    *("get_backfill", "get_deploy"),
+    "get_dataset",
 }
+WORKSPACE, MAP = "01m00000000000000000000000", "01m00000000000000000000001"
 
 
 class Coop(Shop):
     """A node with each kind of work. `names` are all values for a parameter of a path."""
 
-    def __init__(self) -> None:
-        super().__init__()
+    def fill(self) -> None:
+        self.node.pools["ray"] = PoolRoom(kind="ray", slots=1, ahead=1)
         self.call("PUT", "/pipelines/flow", PIPELINE)
         steps = "jobs:\n  a:\n    type: command\n    cmd: 'true'\n    environment"
         self.put_text("/pipelines/text", AS_TEXT % ("text", steps))
         keys = "type: command\ncmd: 'true'\ntrigger: manual\nenvironment"
         self.put_text("/definitions/saved-text", AS_TEXT % ("saved-text", keys))
+        self.call("PUT", "/streams/orders", {})
         for name, trigger in TRIGGERS.items():
             self.call("PUT", f"/definitions/{name}", JOB | {"name": name, "trigger": trigger})
         self.call("PUT", "/definitions/tied", IN_FOLDER | {"name": "tied", "trigger": "manual"})
@@ -70,6 +74,14 @@ class Coop(Shop):
         app = {"bases": [function | {"environment": VARIABLES}], "functions": {"site": {}}}
         self.call("PUT", "/apps/site", app)
         self.call_by_name(self.token)
+        self.call("PUT", "/apps/shop/deploy", app)
+        self.call("POST", "/jobs", app["bases"][0] | {"labels": {"map": MAP}})
+        self.call("POST", "/streams/orders/records", {"records": [{"data": 1}]})
+        self.call("PUT", "/kv/orders/0", b"1")
+        self.call("PUT", "/modules/a.js", {"code": "1"})
+        today = datetime.fromtimestamp(self.node.clock.now_ms() // 1000, UTC)
+        days = {"from": (today - timedelta(7)).isoformat(), "to": today.isoformat()}
+        backfill = self.call("POST", "/schedules/nightly/backfill", days)["id"]
         self.call("POST", "/triggers/saved/fire", {"environment": {"PLAIN": f"{CANARY}2"}})
         self.call("POST", "/triggers/tied/fire", {})
         self.call("POST", "/events", {"type": "ping"})
@@ -77,11 +89,28 @@ class Coop(Shop):
         ids = [self.trigger(self.token, "flow"), broadcast]
         self.run_pending()
         self.call("POST", "/jobs", IN_FOLDER | {"name": "waiting"})
+        self.call("PUT", f"/workspaces/{WORKSPACE}", {})
+        self.call("POST", "/jobs", JOB | {"name": "kept", "workspace": {"id": WORKSPACE}})
+        self.call("POST", "/jobs", JOB | {"name": "far", "placement": {"pool": "ray"}})
         self.jobs = [job["id"] for job in self.call("GET", "/jobs")["items"]]
         actors = [each["address"].lstrip("/") for each in self.call("GET", "/actors")["items"]]
         self.names = {
-            "id": [*ids, *self.jobs, self.call("GET", "/nodes")["items"][0]["id"]],
-            "name": [*TRIGGERS, "flow", "text", "saved-text", "tied", "told", "site"],
+            "id": [*ids, *self.jobs, self.node.name, WORKSPACE, MAP, backfill],
+            "name": [
+                *TRIGGERS,
+                "flow",
+                "text",
+                "saved-text",
+                "tied",
+                "told",
+                "site",
+                "shop",
+                "ray",
+            ],
+            "topic": ["orders"],
+            "group": [each["name"] for each in self.call("GET", "/streams/orders/groups")["items"]],
+            "namespace": ["orders"],
+            "module": ["a.js"],
             "address": [*actors, f"run/{ids[0]}"],
         }
 
@@ -109,7 +138,7 @@ class Coop(Shop):
                         items += batch
             return msgspec.json.encode(items)
 
-        return self.wait(read()).decode()
+        return self.wait(read()).decode(errors="replace")
 
     def answers(self, route: Route, scope: str) -> Iterator[tuple[bool, str]]:
         """Yield whether each path of a route exists, and its response or its error."""
@@ -129,8 +158,9 @@ class Coop(Shop):
 
 
 @pytest.fixture(scope="module")
-def coop() -> Iterator[Coop]:
-    with closing(Coop()) as node:
+def coop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Coop]:
+    with closing(Coop()) as node, topics_of(node, tmp_path_factory.mktemp("topics")):
+        node.fill()
         yield node
 
 

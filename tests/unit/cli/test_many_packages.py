@@ -21,10 +21,11 @@ def pin(tmp_path, monkeypatch):
 @pytest.mark.parametrize("count", [650, limits.PYTHON_DEPENDENCIES])
 def test_a_long_list_runs(jobctl, pin, count):
     pin(count)
+    jobctl("validate", "-f", "job.yaml", code=0)
     jobctl("run", "-d", "-f", "job.yaml", code=0)
 
 
-@pytest.mark.parametrize("command", [("run", "-d"), ("plan",)])
+@pytest.mark.parametrize("command", [("run", "-d"), ("plan",), ("validate",)])
 def test_a_list_beyond_the_limit_is_named(jobctl, pin, command):
     pin(limits.PYTHON_DEPENDENCIES + 1)
     assert "requirements.txt" in jobctl(*command, "-f", "job.yaml", code=78).err

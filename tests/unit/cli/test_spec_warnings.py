@@ -10,6 +10,7 @@ from jobd.cli.specs.documents import Document, findings, is_valid
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 
+IN_VALUE = "$NAME, $(command) or ~ in the value is not expanded"
 JOB = "name: a\ntype: command\ncmd: tar\n"
 STEP = "{type: command, cmd: tar}"
 PIPELINE = f"name: p\njobs: {{s: {STEP}}}\n"
@@ -60,12 +61,12 @@ def warnings_of(spec: str, capfd: pytest.CaptureFixture[str]) -> list[str]:
         (final("inputs.env == 'prd'"), "did you mean prod?"),
         (f"{NEEDS_DAY}schedule: '@daily'", 'the input "day"'),
         (f"{NEEDS_DAY}trigger: {{event: a}}", 'the input "day"'),
-        (JOB + "environment: {DEST: '${HOME}/backup'}", "${HOME} is not expanded"),
-        (JOB + "environment: {PATH: '/usr/bin:$PATH'}", "$PATH is not expanded"),
-        (JOB + "environment: {A: 'db-$(date +%F)'}", "$(date +%F) is not expanded"),
+        (JOB + "environment: {DEST: '${HOME}/backup'}", IN_VALUE),
+        (JOB + "environment: {PATH: '/usr/bin:$PATH'}", IN_VALUE),
+        (JOB + "environment: {A: 'db-$(date +%F)'}", IN_VALUE),
         (JOB + "args: [--file=$HOME/a.tar]", "$HOME is not expanded"),
         (JOB + "args: [-cf, dump-$JOBD_DATE.tar]", "$JOBD_DATE is not expanded"),
-        (JOB + "environment: {OUT: '${JOBD_CHECKPOINT}/a'}", "is not expanded"),
+        (JOB + "environment: {OUT: '${JOBD_CHECKPOINT}/a'}", IN_VALUE),
         ("name: a\ncmd: rsync\nargs: [-e, ssh, a, ~/backups/]", "~ is not expanded"),
         ("name: a\ncmd: sh\nargs: [a.sh, 'on $JOBD_DATE']", "$JOBD_DATE is not expanded"),
         (JOB + "args: ['${inputs.day}']", "is not filled in"),
@@ -88,15 +89,15 @@ def test_a_certain_mistake_is_refused_unless_its_spec_ignores_it(
         (f"{HOOK}on: jobd.job.failed", "did you mean jobd:job:failed?"),
         (f"{HOOK}on: job:failed", "did you mean jobd:job:failed?"),
         (f"{HOOK}on: jobd:step:*\nfilter: {{reason: timed_out}}", "did you mean timeout?"),
-        (JOB + "environment: {A: '${a:-1}'}", "${a:-1} is not expanded"),
-        (JOB + "environment: {A: '$(POD_NAME)'}", "$(POD_NAME) "),
-        (JOB + "environment: {A: ~/backup}", "~ is not expanded"),
-        ("name: p\njobs: {s: {type: command, cmd: x, environment: {A: $B}}}", "$B is not"),
-        ("name: a\non: a\njob: {name: a, type: command, cmd: x, environment: {A: $B}}", "$B is"),
+        (JOB + "environment: {A: '${a:-1}'}", IN_VALUE),
+        (JOB + "environment: {A: '$(POD_NAME)'}", IN_VALUE),
+        (JOB + "environment: {A: ~/backup}", IN_VALUE),
+        ("name: p\njobs: {s: {type: command, cmd: x, environment: {A: $B}}}", IN_VALUE),
+        ("name: a\non: a\njob: {name: a, type: command, cmd: x, environment: {A: $B}}", IN_VALUE),
         (f"{HOOK}on: [a, jobd:job:failed]\nfilter: {{reason: [exit, late]}}", "is never"),
         (f"{HOOK}on: login\nfilter: {{user: 'auth0|42'}}", "not as a pattern"),
         (f"{HOOK}on: renewed\nfilter: {{domain: '*.example.com'}}", "not as a pattern"),
-        (JOB + "environment: {PASSWORD: pa$SWORD}", "$SWORD is not expanded"),
+        (JOB + "environment: {PASSWORD: pa$SWORD}", IN_VALUE),
         ("name: a\ncmd: grep\nargs: [$HOME, a.sh]", "$HOME is not expanded"),
         ("name: a\ncmd: node\nargs: [-e, 'a.map(item => `${item.id}`)']", "is not filled in"),
         (JOB + "description: Takes ${inputs.day} from its pipeline", "is not filled in"),

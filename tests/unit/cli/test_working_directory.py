@@ -131,7 +131,7 @@ def test_jobs_steps_and_hooks_take_the_same_directories(
     (here / "f.yaml").write_text(form % keys)
     for command in ("validate", "apply"):
         ran = jobctl(command, "-f", "f.yaml")
-        assert (ran.code, ran.err.count("$HOME is not expanded")) == (0, 1), ran.err
+        assert (ran.code, ran.err.count("in the value is not expanded")) == (0, 1), ran.err
     spec = served.api("GET", f"/{noun}s/j").json["spec"]
     for key in path:
         spec = spec[key]

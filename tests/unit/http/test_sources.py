@@ -81,6 +81,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         "origin",
         "server",
         "source",
+        "withheld",
     }
     assert untested == by_the_node, (
         f"Set {sorted(untested ^ by_the_node)} in one of the SPECS in "
