@@ -41,9 +41,9 @@ def unfilled_in_job(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
         is_upload = (path[0], path[-1]) == ("artifacts", "to")
         remedy = UPLOAD_REMEDY if is_upload else "a job reads its input from $JOBD_INPUT"
         if path[0] not in _FILLED_IN_JOBS and (hole := _OF_PIPELINES.search(text)):
-            yield path, unfilled(hole[0], remedy, is_certain=_is_only_value(path, text))
+            yield path, unfilled(_quoted(path, hole), remedy, is_certain=_is_only_value(path, text))
         elif found := _FOREIGN.search(text):
-            yield path, _foreign(found[0], remedy)
+            yield path, _foreign(_quoted(path, found), remedy)
 
 
 def _is_only_value(path: Path, text: str) -> bool:
@@ -66,7 +66,15 @@ def unfilled_in_step(step: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
     """Yield the templates of other tools in a step of a pipeline."""
     for path, text in _texts(step, (), _NOT_TEXT):
         if found := _FOREIGN.search(text):
-            yield path, _foreign(found[0], "a pipeline's templates look like ${inputs.NAME}")
+            yield (
+                path,
+                _foreign(_quoted(path, found), "a pipeline's templates look like ${inputs.NAME}"),
+            )
+
+
+def _quoted(path: Path, found: re.Match[str]) -> str:
+    """Return the words for a template. Readers see warnings, but not the values of variables."""
+    return "part of the value" if path[0] == "environment" else found[0]
 
 
 def _foreign(template: str, remedy: str) -> Notice:

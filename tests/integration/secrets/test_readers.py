@@ -137,7 +137,7 @@ def test_a_reader_gets_no_large_output_or_variable_from_later_work_or_the_histor
         listed = node.call("GET", "/jobs")["items"] + node.call("GET", "/runs")["items"]
         ids = [broadcast["group_id"], *(each["id"] for each in listed)]
         assert leaks(reader, ids, PASSWORD, "canary") == set()
-        assert leaks(submitter, ids, PASSWORD) >= {"get_run", "get_job", "get_broadcast"}
+        assert leaks(submitter, ids[:1], PASSWORD) >= {"list_jobs", "get_broadcast"}
         assert reader.call("GET", f"/runs/{run_id}")["state"] == "succeeded"
         caller, grant = copy.copy(node), {"name": "caller", "only": ["pipeline/source"]}
         caller.token = node.call("POST", "/tokens", grant)["token"]
@@ -149,6 +149,6 @@ def test_a_reader_gets_no_large_output_or_variable_from_later_work_or_the_histor
         reader.url = submitter.url = node.url
         until(lambda: not node.call("GET", "/status")["jobs"])
         assert leaks(reader, ids, PASSWORD, "canary") == set()
-        assert leaks(submitter, ids, PASSWORD) >= {"get_run", "get_job"}
+        assert leaks(submitter, [run_id], PASSWORD) >= {"list_jobs", "get_run"}
         with pytest.raises(Refused, match="403"):
             reader.call("POST", "/query", {"sql": "from jobs"})

@@ -28,6 +28,7 @@ VARIABLES = {
     "PLAIN": CANARY,
     "DATABASE_URL": f"postgres://me:{CANARY}@localhost/shop",
     "WITH_DOLLAR": f"a:${CANARY}",
+    "WITH_BRACES": "{{" + CANARY + "}}",
 }
 JOB = {"type": "command", "cmd": "true", "environment": VARIABLES}
 IN_FOLDER = JOB | {"environment": {"PLAIN": f"/home/{CANARY}/data"}}

@@ -90,7 +90,7 @@ def test_a_certain_mistake_is_refused_unless_its_spec_ignores_it(
         (f"{HOOK}on: job:failed", "did you mean jobd:job:failed?"),
         (f"{HOOK}on: jobd:step:*\nfilter: {{reason: timed_out}}", "did you mean timeout?"),
         (JOB + "environment: {A: '${a:-1}'}", IN_VALUE),
-        (JOB + "environment: {A: '$(POD_NAME)'}", IN_VALUE),
+        (JOB + "environment: {A: '$(POD_NAME)'}", "part of the value looks like another tool's"),
         (JOB + "environment: {A: ~/backup}", IN_VALUE),
         ("name: p\njobs: {s: {type: command, cmd: x, environment: {A: $B}}}", IN_VALUE),
         ("name: a\non: a\njob: {name: a, type: command, cmd: x, environment: {A: $B}}", IN_VALUE),
@@ -165,7 +165,7 @@ def test_a_spec_with_a_local_file_gets_one_warning_at_its_own_line(
     }.get(kind, f"jobs: {{s: {{{job}}}}}")
     (file := tmp_path / "f.yaml").write_text(f"# A comment\n{{name: a, {spec}}}")
     ran = jobctl("apply", "-f", str(file))
-    assert ran.err.count("$B is") == ran.err.count("f.yaml:3:17") == 1, ran.err
+    assert ran.err.count(IN_VALUE) == ran.err.count("f.yaml:3:17") == 1, ran.err
 
 
 @pytest.mark.slow
