@@ -114,10 +114,8 @@ def trigger(
     )
     if repeats and (reuses := runs_to_reuse(view, repeats)):
         run = replace(run, parent_run=repeats, rerun_from="failed", reuses=reuses, latest=True)
-    begun = begin(view, run_id, run, now_ms)
-    if isinstance(begun, NotBegun):
-        return begun
-    return with_checks(begun, (at(place, entry.revision),))
+    begun, unchanged = begin(view, run_id, run, now_ms), (at(place, entry.revision),)
+    return begun if isinstance(begun, NotBegun) else with_checks(begun, unchanged)
 
 
 def runs_to_reuse(view: View, old_id: str) -> tuple[str, ...]:
