@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+PRIVATE_KEY: Final = "PRIVATE KEY-----"  # in the first line of such a key in PEM
 _SHORTEST: Final = 12  # a shorter value, such as `postgres`, is too common a text
 _CERTAIN_NAME: Final = r"""(?ix)
     (?: .* (?: password | passwd | passphrase | secret | token )
@@ -71,7 +72,7 @@ def _credentials(name: str, value: str) -> Iterator[str]:
         return
     passwords = re.findall(_PASSWORD_IN_URL, value) + re.findall(_PARAMETER, value)
     yield from (each for each in passwords if len(each) >= _SHORTEST)
-    if passwords or "PRIVATE KEY-----" in value or _is_credential(name, value):
+    if passwords or PRIVATE_KEY in value or _is_credential(name, value):
         yield value
 
 

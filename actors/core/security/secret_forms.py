@@ -2,7 +2,8 @@
 
 The encodings are base64 (RFC 4648, both alphabets, at any position in the encoded data), percent
 encoding (RFC 3986, also with `+` for a space), JSON, Python's `repr` and the quotes of a shell.
-The keys within a JSON key file are masked by themselves too. They are a guess, so they fail no job.
+The keys within a JSON key file are masked by themselves too. Only a private key is certain to be
+secret, so no other fails a job.
 This does not stop a job that wants to leak its secret, which it can always write backwards.
 
 This module imports only the standard library, because Python jobs use it on the workers of a pool.
@@ -17,7 +18,7 @@ from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Final
 
-from actors.core.security.credentials import keys_in_json
+from actors.core.security.credentials import PRIVATE_KEY, keys_in_json
 from actors.core.security.redact import Redactor
 
 _LINE: Final = 8  # a shorter line of a longer value is too common a text
@@ -39,10 +40,16 @@ _URL_ALPHABET: Final = bytes.maketrans(b"+/", b"-_")
 
 def forms_of(value: str) -> set[bytes]:
     """Return the texts to mask for a value: its own forms, and those of the keys within it."""
-    return own_forms_of(value).union(*map(own_forms_of, keys_in_json(value.strip())))
+    return _own_forms(value).union(*map(_own_forms, keys_in_json(value.strip())))
 
 
-def own_forms_of(value: str) -> set[bytes]:
+def certain_forms_of(value: str) -> set[bytes]:
+    """Return the texts that no output may contain: those of a value and of its private keys."""
+    private = (key for key in keys_in_json(value.strip()) if PRIVATE_KEY in key)
+    return _own_forms(value).union(*map(_own_forms, private))
+
+
+def _own_forms(value: str) -> set[bytes]:
     """Return the texts that tell a value; blanks and line ends around it don't count."""
     core = value.strip()
     raw = core.encode()
@@ -70,7 +77,7 @@ class Masker:
 
     @cached_property
     def _finder(self) -> Redactor:
-        return Redactor({form for value in self._values for form in own_forms_of(value)})
+        return Redactor({form for value in self._values for form in certain_forms_of(value)})
 
     def finds(self, data: bytes) -> bool:
         """Return whether some bytes contain a secret."""

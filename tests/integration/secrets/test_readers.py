@@ -63,6 +63,14 @@ def test_a_string_from_a_key_file_in_an_output_fails_no_job(node):
     assert key_id not in log_of(node, part)
 
 
+def test_a_private_key_from_a_key_file_in_an_output_fails_its_job(node):
+    pem = "-----BEGIN PRIVATE KEY-----\nMC4CAQAwBQYDK2VwBCIEIHello\n-----END PRIVATE KEY-----\n"
+    put(node, "signer", json.dumps({"private_key": pem, "project_id": "my-shop-project"}))
+    script = """echo '"MC4CAQAwBQYDK2VwBCIEIHello"' >"$JOBD_OUTPUT\""""
+    job = node.submit(shell=script, environment={"KEY": {"secret": "signer"}})
+    assert node.ended(job)["reason"] == "output"
+
+
 def test_the_files_of_a_job_with_secrets_are_withheld_from_a_reader(node):
     reader, submitter = with_scopes(node, "read"), with_scopes(node, "read", "run")
     secret = with_secret(node, LARGE, artifacts=["run.log"])
