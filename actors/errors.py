@@ -26,6 +26,7 @@
     ├── Cancelled                 the call was cancelled before it finished
     ├── DeadLetter                no actor has that address
     ├── ServerFailed              a server got the request, but gave no valid response
+    ├── Incomplete                a client's result lacks a part; `result` has the rest
     ├── Corrupt                   stored data failed its check, and is never served
     ├── SealingKeyLost            this node's key can't decrypt its secrets
     ├── StorageFailed             a write or an fsync failed; the node must stop
@@ -40,7 +41,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property
-from typing import ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 __all__ = [
     "ActorDied",
@@ -56,6 +57,7 @@ __all__ = [
     "Forbidden",
     "IdempotencyMismatch",
     "InFlight",
+    "Incomplete",
     "InvalidInput",
     "InvalidSpec",
     "JobdError",
@@ -325,6 +327,16 @@ class ServerFailed(JobdError):
     """A server received the request and may have acted on it, but gave no valid response."""
 
     code = "server_failed"
+
+
+class Incomplete(JobdError):
+    """A part of what you asked the Python client for is missing. `result` has the rest."""
+
+    code = "incomplete"
+
+    def __init__(self, message: str, *, remedy: str = "", result: Any = None) -> None:
+        super().__init__(message, remedy=remedy)
+        self.result = result
 
 
 class Corrupt(JobdError):

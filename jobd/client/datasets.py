@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+from actors.errors import Incomplete, NotFound
 from actors.model.notice import Notice
 from jobd.api.views.file_views import DatasetPage, DatasetView
 from jobd.client.endpoints import Ops
@@ -56,8 +58,11 @@ class Datasets(Section[C]):
 
         Each task of a fan-out gets a numbered folder. Raises NotFound, and Busy if their files are
         still on their way to one node after the client's timeout. Call it again in that case.
+        If tasks of a failed job are missing, it creates the dataset and raises Incomplete.
         """
-        return create_dataset(name, id_of(job), task)
+        made = yield from create_dataset(name, id_of(job), task)
+        yield from check_dataset(made, id_of(job))
+        return made
 
     @verb
     def get(self, name: str) -> Operation[DatasetView]:
@@ -98,6 +103,17 @@ def create_dataset(name: str, job_id: str, task: int | None) -> Flow[DatasetView
         remedy = "if you need them, retry the job and create the dataset again"
         report(Notice("incomplete_dataset", text, remedy))
     return made
+
+
+def check_dataset(made: DatasetView, job_id: str) -> Flow[None]:
+    """Raise Incomplete if a new dataset lacks tasks. A successful job's spec has allowed that."""
+    if not made.missing_tasks:
+        return
+    with suppress(NotFound):
+        if (yield Ops.get_job(job_id))["state"] == "succeeded":
+            return
+    text = f"dataset/{made.name} was created, but is incomplete"
+    raise Incomplete(text, remedy="Retry the job, and create the dataset again.", result=made)
 
 
 def _get(name: str) -> Operation[DatasetView]:

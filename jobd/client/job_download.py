@@ -26,7 +26,7 @@ from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Downloaded
 from jobd.files.transfer import Progress
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
-from jobd.notices import ignoring, mention
+from jobd.notices import ignored_by, ignoring, mention
 
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded
 
@@ -127,6 +127,7 @@ class JobDownload:
     live: TaskFiles | None = None  # the files of a running task, which replace all of those
     renew: bool = False  # whether unchanged downloads are replaced even without `overwrite`
     written: list[str] = field(default_factory=list)  # the paths, once they are in the folder
+    lacks_tasks: bool = field(default=False, init=False)  # unless the job's spec ignores that
     _may_lack_files: bool = field(default=False, init=False)
 
     def write(
@@ -237,9 +238,9 @@ class JobDownload:
         for deletion in job.get("deleted", ()):
             if deletion["kind"] == kind:
                 text = f"the files of some tasks were {deletion['detail']}"
-                self.warn(
-                    Notice("task_files_deleted", text, "run those tasks again if you need them")
-                )
+                lack = Notice("task_files_deleted", text, "run those tasks again if you need them")
+                self.warn(lack)
+                self.lacks_tasks = lack.code not in ignored_by(job["spec"])
 
     def _job(self) -> tuple[dict[str, Any] | None, bool]:
         """Return the job, and whether the node has lost contact with a majority of the voters."""

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import Any, TypeVar
 
-from actors.errors import InvalidInput, NotFound
+from actors.errors import Incomplete, InvalidInput, NotFound
 from jobd.api.views.file_views import (
     FolderPage,
     FolderView,
@@ -105,7 +105,8 @@ class FileVerbs(Verbs[C]):
         Call it again to resume an interrupted download. Raises NotFound if the job left no files
         or a path matches none, and Conflict if a local file differs and `overwrite` is false.
         If you have edited a file that the job left as it was sent, your version stays.
-        With `task=None`, each task of a fan-out goes into a numbered folder.
+        With `task=None`, each task of a fan-out goes into a numbered folder. If the files of some
+        tasks were deleted, you get the others, and then Incomplete.
 
         Artifacts that could not be collected come from the job's node. With `folder`, all files
         come from its kept folder, by default of the latest `attempt`. With `checkpoint`, they come
@@ -126,7 +127,11 @@ class FileVerbs(Verbs[C]):
                 attempt or None,
                 checkpoint=checkpoint,
             )
-            return files.write(Path(to), overwrite=overwrite)
+            done = files.write(Path(to), overwrite=overwrite)
+            if files.lacks_tasks:
+                remedy = "To download a single task, pass `task`."
+                raise Incomplete("the download lacks some tasks", remedy=remedy, result=done)
+            return done
 
         done: Downloaded = yield Work(work)
         if done.unmatched:

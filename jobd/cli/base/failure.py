@@ -51,6 +51,7 @@ _IF_LOCAL: Final = {
     "conflict": CONFLICT,
     "data_directory": CREDENTIAL,
     "forbidden": CREDENTIAL,
+    "incomplete": NOT_FOUND,
     "invalid_input": USAGE,
     "not_found": NOT_FOUND,
     "unauthenticated": CREDENTIAL,

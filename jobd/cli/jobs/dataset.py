@@ -13,7 +13,6 @@ from jobd.cli.base.complete import DATASET, JOB, NODE
 from jobd.cli.base.deletion import note_deleted
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.job_lookup import FOR_DATASET, look_up
 from jobd.cli.base.output import age
 from jobd.cli.base.remarks import say_outcome
@@ -105,7 +104,7 @@ def create(session: Session, name: str, job: str, task: int | None) -> None:
     The files no longer expire. They stay on the job's node. The files of a fan-out are gathered on
     one node.
     """
-    from jobd.client.datasets import create_dataset
+    from jobd.client.datasets import check_dataset, create_dataset
 
     job_id = look_up(session, job, FOR_DATASET)
     try:
@@ -116,14 +115,7 @@ def create(session: Session, name: str, job: str, task: int | None) -> None:
     say_outcome(
         f"dataset/{name} has {files_text(made.files, made.size_bytes)} on {', '.join(made.nodes)}"
     )
-    if made.missing_tasks and not _has_succeeded(session, job_id):
-        raise Failure(f"dataset/{name} was created, but is incomplete", exit_code=NOT_FOUND)
-
-
-def _has_succeeded(session: Session, job_id: str) -> bool:
-    """In a successful fan-out, a task lacks artifacts only if the spec allows that."""
-    job = session.client.find(Ops.get_job(job_id))
-    return job is not None and job["state"] == "succeeded"
+    session.client.run(check_dataset(made, job_id))
 
 
 @dataset.command("download")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from contextlib import suppress
 from typing import Any, Final
 
 import click
@@ -16,7 +15,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import words
 from jobd.cli.base.ending import shown_id
-from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.job_lookup import look_up
 from jobd.cli.base.options import cursor_option, limit_option, task_option
 from jobd.cli.base.output import age, note, output_option, print_items, write_bytes
@@ -71,10 +70,6 @@ _ATTEMPTS_LAYOUT: Final = Layout(
 )
 
 
-class _ExpiredLog(Failure):
-    """A log has been deleted, as a warning has said. The logs of other jobs may still follow."""
-
-
 def logs(
     session: Session,
     job_id: str,
@@ -111,8 +106,6 @@ def logs(
         if any(expired):
             note_expired(job_id)
         warn_about_job(job, warnings.codes)
-        if any(expired):
-            raise _ExpiredLog("", exit_code=NOT_FOUND)
         return
     if tail and task is None and job["tasks"] > 1:
         raise Failure(
@@ -142,7 +135,7 @@ def logs_among(
 ) -> None:
     """Print the log of one of several jobs, under a title on stderr."""
     note(f"==> {title} (job/{shown_id(job_id)}) <==")
-    with whole_lines(), suppress(_ExpiredLog):
+    with whole_lines():
         logs(session, job_id, follow=follow, attempt=None, task=None, since=since, tail=tail)
 
 

@@ -15,7 +15,7 @@ from click.core import ParameterSource
 from jobd.cli.base.complete import BY_KIND, TARGET
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import naming_in_warnings
-from jobd.cli.base.failure import USAGE, Failure
+from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.job_lookup import whole_broadcast, with_sweep
 from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.options import (
@@ -25,7 +25,7 @@ from jobd.cli.base.options import (
     no_cache_option,
     wait_option,
 )
-from jobd.cli.base.output import UNIT_MS, output_option, print_one
+from jobd.cli.base.output import UNIT_MS, output_option, print_one, warned_codes
 from jobd.cli.base.questions import use_option
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.since import SINCE
@@ -240,6 +240,8 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
             if verb == "get" and targets[0].definition and is_screen(options["form"]):
                 _print_header(session, targets[0].definition)
             doer(verb, targets[0].kind)(session, targets[0].name, **fitting[targets[0].kind])
+            if "log_expired" in warned_codes():  # the logs of other jobs have been printed first
+                raise Failure("", exit_code=NOT_FOUND)
 
     takes_several = verb in ("wait", "cancel")
     word = "NAME" if kind in DEFINITIONS else kind.upper() or "TARGET"

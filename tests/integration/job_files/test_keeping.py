@@ -5,6 +5,9 @@ from __future__ import annotations
 import re
 from contextlib import ExitStack
 
+import pytest
+
+from actors.errors import Incomplete
 from jobd.client import Client
 from tests.integration.job_files.conftest import LATER, artifacts, succeeded
 from tests.integration.node_process import NodeProcess, until
@@ -39,8 +42,9 @@ def test_a_model_outlasts_small_jobs_and_two_weeks_without_power(
         assert len(list((tmp_path / "got").glob("*/out"))) == 3
         assert "the files of some tasks were deleted on" in partial.err
         assert "[task_files_deleted]" in partial.err
-        with Client() as client:
+        with Client() as client, pytest.raises(Incomplete) as lacking:
             client.download_files(small, to=tmp_path / "all", task=None)
+        assert lacking.value.result.files == len(list((tmp_path / "all").glob("*/out"))) == 3
         assert "[task_files_deleted]" in caplog.text
         assert "until you delete the job" in jobctl("job", "keep", small, code=0).text
 

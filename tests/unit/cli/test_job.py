@@ -267,7 +267,7 @@ def test_an_expired_log_is_explained(served: Facade, jobctl: InProcess) -> None:
     served.node.logs.delete(job_id)
     for options in [], ["-f"], ["--tail", "5"]:
         ran = jobctl("logs", "old", *options)
-        assert (ran.code, ran.out) == (0 if "-f" in options else 66, b"")
+        assert (ran.code, ran.out) == (66, b"")
         assert "older than the retention period" in ran.err
         assert "cluster retention --logs" in ran.err and "[log_expired]" in ran.err
     jobctl("logs", "old", "-f", "--attempt", "2", code=0)  # its page is refused

@@ -23,6 +23,7 @@ from actors.errors import (
     Corrupt,
     Forbidden,
     IdempotencyMismatch,
+    Incomplete,
     InvalidInput,
     InvalidSpec,
     NotFound,
@@ -155,16 +156,14 @@ def test_a_log_is_read_and_followed(door: Door, client: Client) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("follow", [False, True])
-def test_an_expired_log_is_empty_with_a_warning(door, client, caplog, follow):
+def test_an_expired_log_is_an_error(door, client, follow):
     client.set_retention(logs="1h")
     job = client.submit(SPEC)
     door.do(door.node.run, job.id, out=b"")
     assert list(client.logs(job, follow=follow)) == []
-    assert "retention period" not in caplog.text
     door.node.clock.time_ms += 2 * 3_600_000
-    assert list(client.logs(job, follow=follow)) == []
-    assert caplog.text.count(f"job {job.id} is older than the retention period") == 1
-    assert "[log_expired]" in caplog.text
+    with pytest.raises(Incomplete, match=f"job {job.id} is older than the retention period"):
+        list(client.logs(job, follow=follow))
     assert list(client.logs(job, follow=True, attempt=2)) == []  # its page is refused
 
 

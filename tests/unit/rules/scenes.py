@@ -220,7 +220,7 @@ def log_expired(desk):
         client.set_retention(logs="1h")
     job_id = desk.fail()
     desk.node.clock.time_ms += 2 * 3_600_000
-    return f"logs {job_id}", lambda client: list(client.logs(job_id))
+    return f"logs {job_id}", None
 
 
 def unencrypted_token(desk):
