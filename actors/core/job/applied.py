@@ -3,7 +3,7 @@
 Rules:
 - The key-value entry `applied-jobs/<name>@<source>` has the last spec of a name from one named set
   or project. It is written with its job, and outlives that job. Namesakes within the same files
-  have an entry for each spec.
+  have an entry for each spec, which loses its digests once an edit of its file has replaced it.
 - A spec is unchanged if it is its project's last one, or if another project has applied it since.
   The project then gets a copy of that entry, which the other project's edits don't affect.
 - Relative paths are equal in all clones of a project, and differ from those of other projects.
@@ -46,6 +46,8 @@ class AppliedJob(msgspec.Struct, frozen=True):
     project: Project | None = None
     order: int = 0  # among the entries of its name
     earlier: tuple[str, ...] = ()  # the jobs of the specs that it has replaced
+    file: str = ""
+    written: str = ""
 
 
 class Applying(NamedTuple):
@@ -56,7 +58,9 @@ class Applying(NamedTuple):
     project: Project
     set: str = ""  # only a named one
     relative: str = ""  # the digest with its relative paths, if jobctl has resolved any
-    has_namesakes: bool = False
+    file: str = ""  # a digest of its file's place in its project
+    written: str = ""  # a short digest of what that file says
+    namesakes: tuple[str, ...] = ()  # likewise, of the specs of its name that are applied with it
     retained: AppliedJob | None = None
 
     @property
@@ -64,7 +68,7 @@ class Applying(NamedTuple):
         """The key of its entry."""
         place = (self.project.repository or self.project.folder).encode()
         source = self.set or FOLDER_SET + hashlib.sha256(place).hexdigest()[:16]
-        variant = f"@{(self.relative or self.digests[0])[:32]}" if self.has_namesakes else ""
+        variant = f"@{(self.relative or self.digests[0])[:32]}" if self.namesakes else ""
         return keys.kv(APPLIED_JOBS, f"{self.name}@{source}{variant}")
 
     @property
@@ -77,6 +81,10 @@ class Applying(NamedTuple):
         if self.set and is_named(source := key.split("@")[1]):
             return source == self.set
         return entry.project is not None and Claim(self.project).covers(entry.project)
+
+    def replaces(self, entry: AppliedJob) -> bool:
+        """Return whether an entry's spec was in its file, and is no longer among its namesakes."""
+        return bool(self.file) and entry.file == self.file and entry.written not in self.namesakes
 
 
 def already_applied(view: View, applying: Applying) -> AppliedJob | None:
@@ -100,10 +108,16 @@ def record_applied(view: View, applying: Applying, job_id: str, now_ms: int) -> 
     return _record(view, applying, AppliedJob((), job_id, order=order), now_ms)
 
 
-def record_borrowed(view: View, applying: Applying, now_ms: int) -> Txn | None:
-    """Return the transaction that gives a project its own entry for an equal job, if needed."""
-    entry = None if _own(view, applying) else _borrowed(view, applying)
-    return _record(view, applying, entry, now_ms) if entry else None
+def record_unchanged(view: View, applying: Applying, now_ms: int) -> Txn | None:
+    """Return the transaction that borrows an equal job's entry, or notes where a spec is now."""
+    if (own := _own(view, applying)) is None:
+        borrowed = _borrowed(view, applying)
+        return _record(view, applying, borrowed, now_ms) if borrowed else None
+    for key, entry in _own_entries(view, applying):
+        moved = replace(entry, file=applying.file, written=applying.written)
+        if entry.job == own.job and moved != entry:
+            return _put(view, key, moved, now_ms)
+    return None
 
 
 def record_retry(view: View, name: str, old_id: str, new_id: str) -> list[Change]:
@@ -157,11 +171,17 @@ def outcome_of(job: Job) -> Outcome:
 
 
 def _own(view: View, applying: Applying) -> AppliedJob | None:
-    entries = (each for key, each in _since_last(view, applying) if applying.owns(key, each))
+    entries = (each for _, each in _own_entries(view, applying))
     return _equal(view, entries, applying.all_digests)
 
 
+def _own_entries(view: View, applying: Applying) -> list[tuple[str, AppliedJob]]:
+    return [(key, each) for key, each in _since_last(view, applying) if applying.owns(key, each)]
+
+
 def _borrowed(view: View, applying: Applying) -> AppliedJob | None:
+    if applying.namesakes and view.get(applying.key):  # it is a revert
+        return None
     entries = () if applying.relative else (each for _, each in _since_last(view, applying))
     return _equal(view, entries, applying.digests) or applying.retained
 
@@ -179,7 +199,7 @@ def _since_last(view: View, applying: Applying) -> list[tuple[str, AppliedJob]]:
 
 def _last_order(view: View, applying: Applying) -> int:
     """Namesakes within the same files don't succeed each other."""
-    entries = () if applying.has_namesakes else _entries(view, applying.name)
+    entries = () if applying.namesakes else _entries(view, applying.name)
     own = (each for key, each in entries if key.count("@") == 1 and applying.owns(key, each))
     return max((entry.order for entry in own), default=0)
 
@@ -190,7 +210,13 @@ def _record(view: View, applying: Applying, entry: AppliedJob, now_ms: int) -> T
     old = dict(_entries(view, applying.name)).get(applying.key)
     earlier = (*old.earlier, old.job)[-_LISTED:] if old else ()
     own = replace(entry, digests=applying.all_digests, project=applying.project, earlier=earlier)
-    return _put(view, applying.key, own, now_ms)
+    own = replace(own, file=applying.file, written=applying.written)
+    replaced = (
+        _put(view, key, replace(each, digests=(), file=""), now_ms)
+        for key, each in _own_entries(view, applying)
+        if key != applying.key and applying.replaces(each)
+    )
+    return merged(now_ms, _put(view, applying.key, own, now_ms), *replaced)
 
 
 def _current(view: View, entry: AppliedJob) -> AppliedJob:

@@ -17,7 +17,7 @@ from actors.core.job.applied import (
     check_outcome,
     dismiss_failure,
     record_applied,
-    record_borrowed,
+    record_unchanged,
 )
 from actors.core.job.apps.deployed import as_deployed
 from actors.core.job.apps.parents import Claim
@@ -105,6 +105,7 @@ class Jobs:
         resumes: str = "",
         new_id: str = "",
         admit: Callable[[State], None] | None = None,
+        applying: Applying | None = None,
     ) -> Submitted:
         """Accept a job durably. With `may_start`, it may be claimed in the same commit.
 
@@ -139,41 +140,39 @@ class Jobs:
                 claim=self._claim(submitter, body_hash, has_priority=has_priority),
             )
 
-        return await self._once(make, known_as, principal, body_hash, now_ms, may_start=may_start)
+        decide: Callable[[], Txn | Submitted]
+        decide = partial(self._decide, make, known_as, body_hash, now_ms)
+        if applying is not None:
+            decide = partial(self._unless_applied, decide, applying, known_as.job_id, now_ms)
+        return await self._write(decide, known_as, principal, may_start=may_start)
 
     async def apply(
         self, spec: JobSpec, applying: Applying, *, principal: str, cause: Cause | None
     ) -> Submitted:
         """Accept a job unless its spec is unchanged. Raises Conflict if that spec's job failed."""
-        state, now_ms, job_id = self._state, self._clock.now_ms(), self._new_id()
-        if record_borrowed(state, applying, now_ms):
-            await self._writer.write(lambda: record_borrowed(state, applying, now_ms))
-        spec, body_hash = as_deployed(state, spec), applying.digests[0]
-        known_as = _Identity(job_id, job_id, _uses_of(spec))
+        record = partial(record_unchanged, self._state, applying, self._clock.now_ms())
+        if record():
+            await self._writer.write(record)
+        return await self.submit(
+            spec,
+            principal=principal,
+            idempotency_key=None,
+            body_hash=applying.digests[0],
+            cause=cause,
+            applying=applying,
+        )
 
-        def decide() -> Txn | Submitted:
-            if (entry := already_applied(state, applying)) and entry.job != job_id:
-                check_outcome(state, spec.name, entry)
-                return Submitted(entry.job, True, entry.job, state.revision)
-            accepted = self._decide(make, known_as, body_hash, now_ms)
-            if isinstance(accepted, Submitted):
-                return accepted
-            return merged(now_ms, accepted, record_applied(state, applying, job_id, now_ms))
-
-        def make() -> tuple[JobSpec, Txn]:
-            return spec, accept(
-                state,
-                spec,
-                job_id,
-                now_ms=now_ms,
-                principal=principal,
-                body_hash=body_hash,
-                idempotency=known_as.uses,
-                trace=CURRENT.get() or "",
-                cause=cause,
-            )
-
-        return await self._write(decide, known_as, principal)
+    def _unless_applied(
+        self, decide: Callable[[], Txn | Submitted], applying: Applying, job_id: str, now_ms: int
+    ) -> Txn | Submitted:
+        state = self._state
+        if (entry := already_applied(state, applying)) and entry.job != job_id:
+            check_outcome(state, applying.name, entry)
+            return Submitted(entry.job, True, entry.job, state.revision)
+        accepted = decide()
+        if isinstance(accepted, Submitted):
+            return accepted
+        return merged(now_ms, accepted, record_applied(state, applying, job_id, now_ms))
 
     async def dismiss_failure(self, name: str, job_id: str) -> bool:
         """Keep a deleted job from failing `apply`, and return whether it did fail that."""
@@ -246,7 +245,8 @@ class Jobs:
                 return current(), txn
             return spec.record if resume else with_current_version(self._state, spec.record), txn
 
-        return await self._once(make, known_as, principal, body_hash, now_ms)
+        decide = partial(self._decide, make, known_as, body_hash, now_ms)
+        return await self._write(decide, known_as, principal)
 
     def is_left_to_parent(self, call: Job, is_repeated: Callable[[str], bool]) -> bool:
         """Return whether a parent may submit a failed call again, if some jobs are repeated."""
@@ -300,20 +300,6 @@ class Jobs:
 
         await self._writer.write(decide, may_start=isinstance(action, JobSpec))
 
-    async def _once(
-        self,
-        make: Callable[[], tuple[JobSpec, Txn]],
-        known_as: _Identity,
-        principal: str,
-        body_hash: str,
-        now_ms: int,
-        *,
-        may_start: bool = True,
-    ) -> Submitted:
-        """Accept a job, or return the job that one of its idempotency keys created earlier."""
-        decide = partial(self._decide, make, known_as, body_hash, now_ms)
-        return await self._write(decide, known_as, principal, may_start=may_start)
-
     def _decide(
         self,
         make: Callable[[], tuple[JobSpec, Txn]],
@@ -321,6 +307,7 @@ class Jobs:
         body_hash: str,
         now_ms: int,
     ) -> Txn | Submitted:
+        """Accept a job, or return the job that one of its idempotency keys created earlier."""
         replayed = self._replay(known_as, body_hash, now_ms)
         if replayed is not None:
             return replayed

@@ -45,6 +45,7 @@ async def applying_of(call: Call[Any, bytes], spec: JobSpec) -> Applying | None:
     if not text or call.principal.is_isolated:
         return None
     values, claim = dict(parse_qsl(text)), claim_in(call)
+    namesakes = values.pop("namesakes", "").split()
     if not all(map(NAME_RE.fullmatch, values.values())):
         raise InvalidInput(f"the values in {APPLIED_HEADER} must be names, such as that of a set")
     await catch_up_of_request().by(call.gateway.barrier)  # another node may have just applied it
@@ -54,7 +55,9 @@ async def applying_of(call: Call[Any, bytes], spec: JobSpec) -> Applying | None:
         claim.project if claim else Project(""),
         values.get("set", ""),
         values.get("relative", ""),
-        has_namesakes="namesakes" in values,
+        values.get("file", ""),
+        values.get("written", ""),
+        tuple(namesakes),
     )
     view = call.gateway.view
     if not is_first(view, applying) or already_applied(view, applying):

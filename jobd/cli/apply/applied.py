@@ -11,9 +11,10 @@ delete objects that were created by hand.
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 import socket
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property
@@ -48,6 +49,26 @@ def set_of(files: Iterable[str]) -> str:
     return f"{FOLDER_SET}{hashlib.sha256(text.encode()).hexdigest()[:16]}"
 
 
+def canonical_text(values: Any) -> bytes:
+    """Comments, the order of keys and the choice of YAML or JSON don't count as content."""
+    return json.dumps(values, sort_keys=True, ensure_ascii=False, separators=(",", ":")).encode()
+
+
+def digest_of(values: Any) -> str:
+    """Return the digest of a spec, or of a part of it."""
+    return hashlib.sha256(canonical_text(values)).hexdigest()[:32]
+
+
+def written_values(document: Document) -> Any:
+    """Return what a document says in its file, before any local path is replaced."""
+    return values_of(document._replace(text=document.original or document.text))
+
+
+def written_digest(document: Document) -> str:
+    """Return a short digest by which a node tells a spec from its namesakes."""
+    return digest_of(written_values(document))[:8]
+
+
 def name_of(id_: str) -> str:
     """Return the name in the id of a mark. That of a job's spec is followed by digests."""
     return id_.partition("/")[2].partition(":")[0]
@@ -79,7 +100,10 @@ class Applied:
         self._marks: dict[str, Mark] = {}
         self.contained = set(ids)  # a job's digests are added once its files have been read
         self.names = Counter(map(name_of, ids))
-        self._in_sets = Counter(zip(map(self.set_for, tree.documents), ids, strict=True))
+        self._in_sets: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
+        for document, id_ in zip(tree.documents, ids, strict=True):
+            if id_.startswith("job/"):
+                self._in_sets[self.set_for(document), id_].append(written_digest(document))
         self._unseen = self.names.copy()  # the documents that are still to come, or have failed
         self.jobs: dict[str, str] = {}  # the current job of each spec
         self.refusal: Forbidden | None = None  # why the marks can't be read
@@ -96,9 +120,11 @@ class Applied:
             return self.name
         return set_of([str(Path(file).parent)])
 
-    def has_namesakes(self, document: Document) -> bool:
-        """Return whether a document's set has several specs of its kind and name."""
-        return self._in_sets[self.set_for(document), id_of(document)] > 1
+    def namesakes(self, document: Document) -> list[str]:
+        """Return the `written_digest` of each other job with a job's name in its set."""
+        others = Counter(self._in_sets[self.set_for(document), id_of(document)])
+        others[written_digest(document)] -= 1
+        return list(+others)
 
     def owner_query(self, document: Document) -> dict[str, Any]:
         """Return the parameters that tell the node where a document comes from."""

@@ -7,9 +7,8 @@ functions.
 
 from __future__ import annotations
 
-import hashlib
-import json
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlencode
 
@@ -17,7 +16,14 @@ from actors.errors import Forbidden
 from actors.model.mark import APPLIED_HEADER
 from actors.model.notice import Notice
 from jobd.api.base.project_header import project_headers
-from jobd.cli.apply.applied import Applied, operation_on
+from jobd.cli.apply.applied import (
+    Applied,
+    canonical_text,
+    digest_of,
+    operation_on,
+    written_digest,
+    written_values,
+)
 from jobd.cli.apply.definition import note_node_warnings
 from jobd.cli.apply.leftovers import is_waiting, registrations, starts_job
 from jobd.cli.base.client import Client
@@ -28,14 +34,15 @@ from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.operation import Operation, as_it_is, json_body
 
 _NAMESAKES: Final = 20  # the newest jobs of a name that are considered
+_LISTED: Final = 500  # the namesakes that fit in a header; with more, a spec replaces none
 _CODE_KEYS: Final = ("module", "code", "modules", "files")
 _RESOLVED_KEYS: Final = ("cwd", "volumes", "placement")  # relative paths tie these to a checkout
 
 
 def mark_id(values: dict[str, Any]) -> str:
     """Return `job/NAME:SPEC:CODE`, with the digests of a spec and of a script's code."""
-    code = _digest([values.get(key) for key in _CODE_KEYS]) if values.get("type") == "js" else ""
-    return f"job/{values['name']}:{_digest(values)}:{code}"
+    code = digest_of([values.get(key) for key in _CODE_KEYS]) if values.get("type") == "js" else ""
+    return f"job/{values['name']}:{digest_of(values)}:{code}"
 
 
 def apply_job(client: Client, marks: Applied, document: Document) -> dict[str, Any]:
@@ -68,7 +75,7 @@ def plan_job(client: Client, marks: Applied, document: Document) -> dict[str, An
 
 def _submit(client: Client, marks: Applied, document: Document) -> tuple[str, bool]:
     """Return a spec's job, and whether it is new. Only a node of 0.9.0 needs the key."""
-    key = f"apply-{_digest(values_of(document))}"
+    key = f"apply-{digest_of(values_of(document))}"
     request = _applying(Ops.submit_job, marks, document).with_key(key)
     answer = client.call(request.reading(as_it_is))
     accepted, is_new = json_body(answer), answer.headers.get("Idempotent-Replayed") != "true"
@@ -79,23 +86,27 @@ def _submit(client: Client, marks: Applied, document: Document) -> tuple[str, bo
 
 def _applying(endpoint: Endpoint, marks: Applied, document: Document) -> Operation[Any]:
     """A spec succeeds the last one of its name and project, unless the files have namesakes."""
-    claim, has_namesakes = marks.claim_for(document), marks.has_namesakes(document)
+    claim, namesakes = marks.claim_for(document), marks.namesakes(document)
     place = claim.project.repository or claim.project.folder
     facts = {
         "set": marks.name,
-        "relative": _relative_digest(document, place if has_namesakes else ""),
-        "namesakes": "true" if has_namesakes else "",
+        "relative": _relative_digest(document, place if namesakes else ""),
+        "file": digest_of([place, Path(document.file).name]) if len(namesakes) <= _LISTED else "",
+        "written": written_digest(document),
+        "namesakes": " ".join(namesakes[:_LISTED]),
     }
     headers = project_headers(claim) | {APPLIED_HEADER: urlencode(facts)}
-    return endpoint(body=_text(values_of(document))).with_headers(headers)
+    return endpoint(body=canonical_text(values_of(document))).with_headers(headers)
 
 
 def _relative_digest(document: Document, place: str) -> str:
     """Return the digest of a spec with its relative paths as written, or "" if it has none."""
-    written = values_of(document._replace(text=document.original or document.text))
+    written = written_values(document)
     if not relative_paths(written):
         return ""
-    return _digest([place, values_of(document) | {key: written.get(key) for key in _RESOLVED_KEYS}])
+    return digest_of(
+        [place, values_of(document) | {key: written.get(key) for key in _RESOLVED_KEYS}]
+    )
 
 
 def _note_namesakes(client: Client, marks: Applied, document: Document) -> None:
@@ -118,12 +129,3 @@ def _earlier(client: Client, marks: Applied, name: str) -> list[dict[str, Any]]:
     jobs = items_of(client.call(Ops.list_jobs(name=name, limit=_NAMESAKES)), "job")
     direct = [job for job in jobs if not job["cause"] or job["cause"]["kind"] == "job"]
     return [job for job in direct if not job["retry_of"] and job["id"] not in marks.jobs.values()]
-
-
-def _text(values: Any) -> bytes:
-    """Comments, the order of keys and the choice of YAML or JSON don't count as content."""
-    return json.dumps(values, sort_keys=True, ensure_ascii=False, separators=(",", ":")).encode()
-
-
-def _digest(values: Any) -> str:
-    return hashlib.sha256(_text(values)).hexdigest()[:32]

@@ -11,6 +11,7 @@ from actors import limits
 from actors.core.job import evict
 from actors.model.codec import SCHEMA
 from actors.model.level import FLOOR
+from actors.model.mark import WITHDRAWN
 from tests.unit.cli.applied_folder import CRON, Folder, job, make_clone
 
 MIGRATE = job("migrate")
@@ -170,3 +171,102 @@ def test_a_relative_cwd_is_the_same_in_each_clone(folder, served, tmp_path, monk
     assert not runs(clone(folder, "ci"), a=spec)
     assert runs(clone(folder, "laptop", "git@git.invalid:ann/blog.git")), "it has another script"
     assert runs(clone(folder, "ci"), a=spec | {"cwd": "db"})
+
+
+def test_a_revert_of_a_namesake_is_a_change(folder):
+    folder.write(b=version("b"))
+    assert [runs(folder, a=version(word)) for word in "11211"] == [1, 0, 1, 1, 0]
+    assert len(folder.jobs()) == 4
+
+
+def test_a_revert_counts_although_a_namesake_has_come_or_gone(folder):
+    assert runs(folder, a=version("1")) and runs(folder, a=version("2"), b=version("b"))
+    assert runs(folder, a=version("1"))
+    assert runs(folder, a=version("2"), b=None)
+
+
+def test_namesakes_in_one_file_may_be_reverted_and_reordered(folder):
+    def results(words):
+        specs = (json.dumps(version(word)) for word in words)
+        (folder.path / "all.yaml").write_text("".join(f"---\n{spec}\n" for spec in specs))
+        return [each == "created" for each in folder.results(folder.apply())]
+
+    assert [results(words) for words in ("1b", "2b", "1b")] == [[1, 1], [1, 0], [1, 0]]
+    assert results("nb1") == [1, 0, 0]
+
+
+def test_a_namesake_is_not_repeated_because_it_has_moved_or_was_left_out(folder, jobctl):
+    assert runs(folder, a=version("a"), b=version("b"))
+    assert runs(folder, a=version("new"), b=version("a"), c=version("b"))
+    assert len(folder.jobs()) == 3
+    folder.write(d=version("d"), e=version("e"))
+    jobctl("apply", "-f", str(folder.path / "d.json"), "-f", str(folder.path / "e.json"), code=0)
+    assert not runs(folder)
+
+
+def test_another_project_hides_no_revert_of_a_namesake(folder):
+    blog = clone(folder, "blog", "git@git.invalid:ann/blog.git")
+    assert runs(folder, a=version("1"), b=version("b")) and not runs(blog, a=version("1"))
+    assert runs(folder, a=version("2")) and runs(folder, a=version("1"))
+
+
+def test_a_namesake_may_be_reverted_after_its_file_was_renamed(folder):
+    assert runs(folder, a=version("1"), b=version("b")) and not runs(folder, a=None, c=version("1"))
+    assert runs(folder, c=version("2")) and runs(folder, c=version("1"))
+
+
+def test_each_named_set_has_its_own_last_spec(folder):
+    def result(name, word):
+        return folder.results(folder.apply("--set", name, a=version(word)))[0]
+
+    assert [result("shop", "1"), result("blog", "1")] == ["created", "unchanged"]
+    assert [result("shop", "2"), result("blog", "1")] == ["created", "unchanged"]
+    assert result("shop", "1") == "created"
+
+
+@pytest.mark.parametrize(("reason", "runs_again"), [("not now", False), (WITHDRAWN, True)])
+def test_a_cancelled_job_runs_again_only_if_apply_has_withdrawn_it(folder, reason, runs_again):
+    assert runs(folder, a=MIGRATE)
+    folder.jobctl("cancel", folder.jobs()[0], "--reason", reason, code=0)
+    assert runs(folder) == runs_again
+
+
+@pytest.mark.parametrize(("codes", "outcome"), [((0,), 0), ((1, 0), 0), ((1, None), 76)])
+def test_a_retained_failure_ends_once_a_retry_has_succeeded(folder, served, jobctl, codes, outcome):
+    served.api("POST", "/jobs", MIGRATE)
+    newest = end(folder, code=1)
+    served.api("POST", "/jobs", version("other"))
+    end(folder)
+    for code in codes:  # None leaves the retry unfinished
+        served.node.clock.time_ms += 1
+        jobctl("retry", newest, code=0)
+        newest = code is not None and end(folder, code)
+    before = folder.jobs()
+    folder.apply(a=MIGRATE, code=outcome)
+    assert folder.jobs() == before
+
+
+def test_a_retained_job_counts_if_a_job_has_submitted_it(folder, served):
+    parent = served.api("POST", "/jobs", job("deploy")).json["id"]
+    served.do(served.node.start, parent)
+    child = served.api("POST", "/jobs", MIGRATE, headers={"JobD-Job": parent}).json["id"]
+    assert served.api("GET", f"/jobs/{child}").json["cause"]["kind"] == "job"
+    assert not runs(folder, a=MIGRATE)
+
+
+def test_a_job_that_a_definition_has_started_does_not_count(folder, served, jobctl):
+    served.api("POST", "/jobs", job("migrate", "manual"))
+    jobctl("start", "migrate", code=0)
+    end(folder)
+    jobctl("delete", "trigger/migrate", code=0)
+    assert runs(folder, a=MIGRATE)
+
+
+def test_an_unfinished_retry_by_a_job_does_not_end_a_retained_failure(folder, served):
+    served.api("POST", "/jobs", MIGRATE)
+    failed = end(folder, code=1)
+    served.node.clock.time_ms += 1
+    parent = served.api("POST", "/jobs", job("deploy")).json["id"]
+    served.do(served.node.start, parent)
+    served.api("POST", f"/jobs/{failed}/retry", {}, headers={"JobD-Job": parent})
+    assert f"its job {failed} has failed" in folder.apply(a=MIGRATE, code=76).err
