@@ -222,7 +222,7 @@ REFERENCES = [
     "if (globalThis.isDirect) run()",
     "if (typeof module !== 'undefined') module.exports = { run }",
     "const handlers = { run }",
-    "function main() { run('select 1') }",
+    "function query() { run('select 1') }",
     "addEventListener('error', () => run())",
 ]
 
@@ -286,3 +286,18 @@ def test_a_late_call_is_the_only_call(code):
 def test_jobd_calls_an_entry_that_only_it_can_start(code):
     result = ran(code, input=3)
     assert (result.log, result.output) == ("called\n", 3)
+
+
+@pytest.mark.parametrize("export", ["", "export "])
+@pytest.mark.parametrize("first", ["", "run('first');"])
+def test_jobd_calls_main_if_run_is_its_helper(export, first):
+    code = f"""{export}function run(text) {{ console.log(text); return 0 }}
+        {first} {export}function main(ctx) {{ run("select"); return ctx.input }}"""
+    result = ran(code, input=3)
+    assert (result.log, result.output) == ("first\n" * bool(first) + "select\n", 3)
+
+
+@pytest.mark.parametrize("start", ["", "run()"])
+def test_main_may_be_a_helper_of_run(start):
+    result = ran(f"function main() {{ console.log('once') }}\nfunction run() {{ main() }}\n{start}")
+    assert (result.end.how, result.log) == ("done", "once\n")

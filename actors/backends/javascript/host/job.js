@@ -132,11 +132,19 @@
     if (wanted === null && host.code.handlesRejections) host.web("own_calls").watchHandlers();
   };
 
+  // A `run` to which the script refers is a helper, if `main` is left to JobD.
+  const entryName = (exports) => {
+    if (find(exports, "run") == null) return "main";
+    const { mentioned } = host.code;
+    const isHelper = !host.callsUnclearEntry && mentioned.includes("run") && !mentioned.includes("main");
+    return isHelper && typeof find(exports, "main") === "function" ? "main" : "run";
+  };
+
   const callEntry = async (exports) => {
     host.loadsForFire = false;
     host.lookUp = (name) => named(exports, name);
     host.onLoad?.();
-    const name = wanted ?? (find(exports, "run") == null ? "main" : "run");
+    const name = wanted ?? entryName(exports);
     const run = wanted === null ? find(exports, name) : named(exports, name);
     if (typeof run !== "function") return host.send("n", exportedFunctions(exports).join("\n"));
     if (GENERATORS[run[toStringTag]])
