@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Callable, Mapping
 from functools import cache
 from pathlib import Path
@@ -27,10 +26,10 @@ from jobd.functions.app_progress import follow
 from jobd.functions.app_settings import DEFAULTS, Settings, packed, portable, with_settings
 from jobd.functions.definition import Definition
 from jobd.functions.left_out import left_out_of
+from jobd.functions.own_code import OWN_PYTHON
 from jobd.functions.spec_keys import with_stored_retries
 from jobd.notices import ignoring, report
 
-OWN_PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 _CODE_KEYS: Final = ("type", "module", "code", "dependencies", "python", "files")
 _CHOSEN_BY_SCHEDULE: Final[tuple[str, ...]] = ("name", "labels", "trigger", "input")
 _ALL_SETTINGS_BYTES: Final = limits.CONTENT_BYTES // 2  # each function has its own copy

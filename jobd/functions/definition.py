@@ -31,7 +31,7 @@ from jobd.functions.key_templates import arguments_in_keys, form_for
 from jobd.functions.literal_defaults import literal_defaults
 from jobd.functions.loaded import LoadedModule
 from jobd.functions.module_copy import file_with
-from jobd.functions.own_code import with_own_code
+from jobd.functions.own_code import with_own_code, with_own_python
 from jobd.functions.signature import Signature, naming_arguments
 from jobd.functions.snapshots import validity, with_app_version, with_one_version
 from jobd.functions.source import source_of
@@ -92,7 +92,7 @@ class Definition:
         }
         self._file = source.root / source.path
         with ignoring(keys):
-            spec = with_script_lock(with_own_code(spec, source), self._file)
+            spec = with_script_lock(with_own_python(with_own_code(spec, source)), self._file)
         self._keys = without_large_code(spec, self._file)
         is_file = "code" not in self._keys and isinstance(self._keys["files"], list)
         self._tries_large_code = is_file and len(self.code) <= CODE_BYTES and "trigger" not in keys

@@ -1,9 +1,10 @@
-"""Add a function's project, or else its own package, to its spec."""
+"""Add a function's project, or else its own package and its Python, to its spec."""
 
 from __future__ import annotations
 
 import ast
 import os
+import sys
 from collections.abc import Iterator
 from functools import lru_cache
 from pathlib import Path
@@ -14,6 +15,7 @@ from actors.core.python.variables import (
     OWN_PACKAGE,
     PROJECT,
     PROJECT_CHOICES,
+    PROJECT_PYTHON,
     PROJECT_ROOT,
 )
 from actors.errors import Forbidden, InvalidInput
@@ -24,6 +26,7 @@ from jobd.functions.clients import blocking_client
 from jobd.functions.source import MAIN_GUARDS, Source
 from jobd.notices import report_once
 
+OWN_PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 _FALSE_IN_JOBS: Final = (*MAIN_GUARDS, "TYPE_CHECKING", "typing.TYPE_CHECKING")
 
 
@@ -53,6 +56,17 @@ def with_own_code(spec: dict[str, Any], source: Source) -> dict[str, Any]:
         entry = {"source": str(folder), "target": f"{OWN_PACKAGE}/{package}"}
         return with_defaults(spec, {"files": [entry]})
     return spec
+
+
+def with_own_python(spec: dict[str, Any]) -> dict[str, Any]:
+    """Return a spec that prefers this Python, unless it has a project, a pool or a `python`."""
+    placement = spec.get("placement")
+    has_pool = spec.get("pool") or (isinstance(placement, dict) and placement.get("pool"))
+    # A job may have got its Python from its node, so it passes on only its caller's.
+    version = os.environ.get(PROJECT_PYTHON) if "JOBD_JOB_ID" in os.environ else OWN_PYTHON
+    if has_pool or "project" in spec or not version:
+        return spec
+    return with_defaults(spec, {"environment": {PROJECT_PYTHON: version}})
 
 
 def _check_choices(choices: tuple[str, ...]) -> None:

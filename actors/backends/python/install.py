@@ -173,9 +173,9 @@ def _create(path: Path, python: str, floor: str) -> bool:
         try:
             _create_with_other(path, f"{preferred},{floor}", is_silent=True)
         except UvError as error:
-            sys.stderr.write(f"The node can't get your project's Python: {error}\n")
+            sys.stderr.write(f"The node can't get your Python: {error}\n")
         else:
-            sys.stderr.write(f"Using Python {python_version(path)}, as your project does\n")
+            sys.stderr.write(f"Using Python {python_version(path)}, as you do\n")
             return False
     if python == sys.executable:
         run_uv("venv", "--no-project", "--python", python, str(path))

@@ -31,7 +31,7 @@ _ANY_PROCESS: Final = {
 }
 _PYTHON: Final = {
     "other_python_version": (
-        "The job runs with another version of Python than your project uses on your machine."
+        "The job runs with another version of Python than your code uses on your machine."
     ),
     "requirements_conflict": (
         "`requirements.txt` contradicts the dependencies that the project's package declares. The "

@@ -350,7 +350,7 @@ def test_other_python_version(reader):
     local = {".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version_info = 3.99.0"}
     reader.write(local | {"requirements.txt": ""})
     screen = warned(reader, IN_PROJECT, "other_python_version")
-    refused = writing("put 3.99 in .python-version", {".python-version": "3.99"})(reader, screen)
+    refused = adding("set the job's `python` to 3.99", "--set python=3.99")(reader, screen)
     assert refused.status and not refused.warnings and "3.99" in refused.text, refused
 
 

@@ -378,7 +378,7 @@ def test_a_timedelta_is_a_duration_except_in_data(client, on):
     for job in (on(f.square, **keys).submit(1), client.submit(plain)):
         client.cancel(job)
         spec = client.get_job(job).spec
-        assert (spec["timeout_ms"], spec["environment"]) == (90_000, {"TIME": "PT90S"})
+        assert (spec["timeout_ms"], spec["environment"]["TIME"]) == (90_000, "PT90S")
 
 
 def test_a_refused_argument_is_named(on):

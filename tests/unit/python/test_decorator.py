@@ -183,7 +183,8 @@ def test_decorating_a_function_loads_no_client_and_no_other_package():
     ],
 )
 def test_options_keep_the_other_keys_of_a_mapping(caplog, key, old, new, merged):
-    assert Make_Size.options(**{key: old}).options(**{key: new}).spec()[key] == merged
+    function = Make_Size.options(python="3.14", **{key: old})  # which needs no variable
+    assert function.options(**{key: new}).spec()[key] == merged
     assert not caplog.messages
 
 

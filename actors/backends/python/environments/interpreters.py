@@ -1,4 +1,4 @@
-"""Compare the Python in which a project works on its sender's machine with the job's Python."""
+"""Compare the Python in which code works on its sender's machine with the job's Python."""
 
 from __future__ import annotations
 
@@ -53,11 +53,8 @@ def python_notices(local: str, environment: Path | None) -> list[Notice]:
     actual = _version_of(environment) if environment else sys.version.partition(" ")[0]
     if not actual or f"{actual}.".startswith(f"{local}."):
         return []
-    if actual.split(".")[:2] == local.split(".")[:2]:
-        remedy = f"to require that release, set the job's `python` to {local}"
-    else:
-        remedy = f"to require that version, put {local} in .python-version"
-    text = f"your project uses Python {local}, but the job gets {actual}"
+    remedy = f"to require that version, set the job's `python` to {local}"
+    text = f"your code uses Python {local}, but the job gets {actual}"
     return [Notice("other_python_version", text, remedy)]
 
 
