@@ -192,3 +192,13 @@ def test_diff_compares_with_another_projects_definition(checkout, jobctl):
     assert "--adopt" in ran.err and "\\u000a" not in ran.err
     changes = [line for line in ran.text.splitlines()[2:] if line[0] in "+-"]
     assert changes == ["-    - '@daily'", "+    - '@hourly'"]
+
+
+@pytest.mark.parametrize("flags", [(), ("--set", "blog")])
+def test_only_files_are_told_how_to_join_a_named_set(checkout, jobctl, flags):
+    blog, shop = checkout("blog"), checkout("shop")
+    blog.apply(*flags, a=job("backup", CRON))
+    refused = shop.apply(a=job("backup", HOURLY), code=76).err
+    assert ("If these are the files of that set" in refused) == bool(flags)
+    created = jobctl("job", "create", "-f", str(shop.path / "a.json"), code=76).err
+    assert "belongs to another project" in created and "--set" not in created
