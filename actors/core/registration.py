@@ -4,6 +4,7 @@ Rules:
 - The registration, its schedule or trigger, their template and the reference to its code change in
   one transaction, which checks all of these keys.
 - A name is either registered or defined in another way. Neither kind replaces the other.
+- A script replaces only its own registration: one with its file's name or with its code.
 - Repeating a registration unchanged has no effect. Changing it restarts `limit` and `ttl`.
 
 A registration outlasts its `limit`. Otherwise running the module again would reset the count, and a
@@ -13,6 +14,7 @@ retried job could start a `limit: 1` registration twice.
 from __future__ import annotations
 
 import hashlib
+from pathlib import PurePosixPath
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -25,6 +27,7 @@ from actors.core.job.files.file_sets import drop_files
 from actors.core.job.origin.modules import with_module
 from actors.core.places.saver import saver_in
 from actors.core.records.content import Change, hold, release
+from actors.core.spec.ignored_codes import refusal_text
 from actors.core.spec.job_types.js import JS
 from actors.core.spec.registration import RegistrationSpec
 from actors.core.spec.stream import BATCH_RETRY
@@ -33,7 +36,7 @@ from actors.core.store.view import View
 from actors.core.trigger import released
 from actors.errors import Conflict, NotFound, TooLarge
 from actors.model import keys
-from actors.model.added_keys import SCRIPT_FAILURES, own_codes
+from actors.model.added_keys import REPLACED_WORK, SCRIPT_FAILURES, own_codes
 from actors.model.codec import encode
 from actors.model.keys import Key
 from actors.model.recurrence import Recurrence
@@ -62,6 +65,8 @@ def register(
     fingerprint = _fingerprint(template, wanted, principal)
     if before and before.fingerprint == fingerprint and not before.has_expired(now_ms):
         return None
+    if before and not is_finished(view, name, now_ms):
+        _check_same_script(view, template, wanted.job)
     source = keys.schedule(name) if wanted.cron else keys.trigger(name)
     record = Registration(
         wanted.job,
@@ -163,6 +168,22 @@ def _owned(view: View, name: str) -> Registration | None:
                 "job"
             )
     return entry.record if entry is not None else None
+
+
+def _check_same_script(view: View, new: JobSpec, job: str) -> None:
+    """Raise Conflict if a template would replace that of another script."""
+    entry, parent = view.get(keys.template(new.name)), view.get(keys.spec(job))
+    if entry is None or parent is None or REPLACED_WORK in parent.record.ignore:
+        return
+    old = entry.record
+    files = [PurePosixPath(JS.keys_of(each).first_module(each)) for each in (old, new)]
+    if files[0].stem != files[1].stem and _code(old) != _code(new):
+        cause = f"{new.name} was registered by another script, {files[0]}"
+        raise Conflict(refusal_text(REPLACED_WORK, cause, "to keep both, choose another name"))
+
+
+def _code(template: JobSpec) -> object:
+    return template.module_digest, template.files
 
 
 def _as_seen(view: View, name: str) -> list[Check]:

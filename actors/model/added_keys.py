@@ -30,8 +30,13 @@ SHELL: Final = "shell"
 UMASK: Final = "umask"
 DEPENDS: Final = "depends"
 UNCLEAR_ENTRY: Final = "unclear_entry"
+REPLACED_WORK: Final = "replaced_work"
 # The codes for which JavaScript throws, each with a word that such code contains.
-SCRIPT_FAILURES: Final = {"ignored_locale": "toLocale", "undecoded_response": "http"}
+SCRIPT_FAILURES: Final = {
+    "ignored_locale": "toLocale",
+    "undecoded_response": "http",
+    REPLACED_WORK: "register",
+}
 EARLIER_SHELL: Final = ("/bin/sh", "-c")
 EARLIER_UMASK: Final = 0o077
 

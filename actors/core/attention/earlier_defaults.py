@@ -49,7 +49,20 @@ def _of_app(view: View, app: App) -> tuple[str, ...]:
 
 
 def earlier_defaults_item(added: dict[str, tuple[str, ...]], refused: Sequence[str] = ()) -> Item:
-    """Return the one item for the work with these added keys, some of which would be refused."""
+    """Return the one item for the work with these added keys, and the work that is now refused."""
+    parts = [_about_added_keys(added)] if added else []
+    if refused:
+        parts.append(
+            f"JobD would now refuse to save {first_few(refused, NAMED)}; run `jobctl validate` on "
+            "each file to see why"
+        )
+    detail = ". ".join(parts)
+    return Item(
+        "definition/defaults", "defaults", "saved before the upgrade", detail, level="warning"
+    )
+
+
+def _about_added_keys(added: dict[str, tuple[str, ...]]) -> str:
     names = {name for some in added.values() for name in some}
     written = [text for name, text in _AS_WRITTEN.items() if name in names]
     written += ["`ignore`"] if codes_in(names) else []
@@ -59,15 +72,7 @@ def earlier_defaults_item(added: dict[str, tuple[str, ...]], refused: Sequence[s
     remedies = [f"run `jobctl new-defaults {' '.join(definitions)}`"] if definitions else []
     if len(definitions) < len(named):
         remedies.append("deploy each app again")
-    detail = (
+    return (
         f"this work runs as before the upgrade, with added keys ({', '.join(written)}): {listed}. "
         f"To let it fail when a part of it fails, {', and '.join(remedies)}"
-    )
-    if refused:
-        detail += (
-            f". JobD would now refuse to save {', '.join(refused)}; run `jobctl validate` on each "
-            "file to see why"
-        )
-    return Item(
-        "definition/defaults", "defaults", "saved before the upgrade", detail, level="warning"
     )

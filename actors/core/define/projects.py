@@ -17,6 +17,7 @@ from actors.core.store.txn import Txn, as_read
 from actors.core.store.view import View
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.added_keys import REPLACED_WORK, own_codes
 from actors.model.codec import encode
 from actors.model.mark import is_named
 from actors.model.project import PROJECTS, Project
@@ -56,14 +57,14 @@ def check_same_work(before: View, after: View, request: DefineRequest) -> None:
     if not request.is_submitted or request.adopts:
         return
     old, new = (view.get(keys.template(request.name)) for view in (before, after))
-    if old is None or new is None or "replaced_work" in new.record.ignore:
+    if old is None or new is None or REPLACED_WORK in own_codes(new.record):
         return
     was, now = _work(old.record), _work(new.record)
     if changed := " and ".join(part for part in now if now[part] != was[part]):
         cause = f"{request.key} already exists, and has another {changed}"
         if request.claim:
             raise Conflict(cause, remedy=_CHOICES)
-        raise Conflict(refusal_text("replaced_work", cause, "to keep both, choose another name"))
+        raise Conflict(refusal_text(REPLACED_WORK, cause, "to keep both, choose another name"))
 
 
 def record_project(

@@ -51,6 +51,7 @@ class Definitions:
         self._clock = repeats.clock
         self._check = check
         self._consumers = consumers
+        self.verdicts: dict[str, tuple[int, bool]] = {}  # of `earlier_work_items`
 
     async def put(
         self,

@@ -93,7 +93,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += [each async for each in live.of_consumers(gateway, now_ms)]
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
-    items += await earlier_work_items(view)
+    items += await earlier_work_items(view, gateway.definitions.verdicts)
     items += [each async for each in _of_workspaces(view)]
     items += [*gates, *live.of_pools(gateway), *await live.of_pool_waits(gateway)]
     try:

@@ -7,7 +7,7 @@ import yaml
 from msgspec.structs import replace
 
 from actors.core import dag
-from actors.core.attention.earlier_defaults import added_keys, earlier_defaults_item
+from actors.core.attention.earlier_defaults import NAMED, added_keys, earlier_defaults_item
 from actors.core.job.apps.deployed import find_function
 from actors.core.pipeline_spec import pipeline_from_mapping
 from actors.core.spec import job_from_mapping
@@ -30,7 +30,7 @@ __all__ = ["jobctl", "served"]
 
 BEFORE = DEFAULTS_SCHEMA - 1
 OF_COMMANDS = ("process_out_of_memory", "truncated_output", "unfinished_work")
-OF_SCRIPTS = ("ignored_locale", "undecoded_response")
+OF_SCRIPTS = ("ignored_locale", "undecoded_response", "replaced_work")
 OF_CALLS = ("process_out_of_memory", "unfinished_work")
 OPTIONAL = [*OF_COMMANDS, "unmatched_artifacts"]
 JOB = {"type": "command", "cmd": "true", "artifacts": ["out"]}
@@ -93,6 +93,7 @@ CALL = {"type": "python", "backend": {"function": "f"}, "files": (FileSource(set
         ({"type": "js", "input_schema": {}}, ("unclear_entry", *OF_SCRIPTS, "malformed_date")),
         ({"type": "js", "backend": {"code": "function run() {}"}}, ()),
         ({"type": "js", "backend": {"code": "function run() {} use(run)"}}, ("unclear_entry",)),
+        ({"type": "js", "backend": {"code": "jobd.register(a)"}}, ("replaced_work",)),
         ({"type": "wasm"}, ("truncated_output",)),
         ({"type": "container"}, OF_COMMANDS[:2]),
     ],
@@ -192,6 +193,33 @@ def test_status_names_the_work_that_would_now_be_refused(served):
     set_level(served, DEFAULTS_SCHEMA)
     (detail,) = listed(served)
     assert "pipeline/n, pipeline/old." in detail and "refuse to save pipeline/old;" in detail
+
+
+def save_mistake(served, spec):
+    """Store the schedule `n` with a variable that only earlier releases have accepted."""
+    served.api("POST", "/jobs", spec | {"name": "n", "trigger": {"cron": "@daily"}})
+    key = keys.template("n")
+    mistaken = replace(served.node.state.get(key).record, environment={"DAY": "$JOBD_DATE"})
+    served.do(served.node.commit, Txn((), ((key, encode(mistaken)),)))
+
+
+def test_status_checks_every_definition(served):
+    set_level(served, BEFORE)
+    for number in range(NAMED):
+        served.api("POST", "/jobs", DEFINITIONS["schedule"] | {"name": f"a{number}"})
+    save_mistake(served, JOB)
+    set_level(served, DEFAULTS_SCHEMA)
+    (detail,) = listed(served)
+    assert "and 1 more" in detail and "refuse to save schedule/n;" in detail
+    save(served, "schedule", "&adopt=true")
+    assert "refuse" not in listed(served)[0]
+
+
+def test_status_names_refused_work_that_has_no_added_keys(served):
+    set_level(served, BEFORE)
+    save_mistake(served, {"type": "js", "code": "1"})
+    set_level(served, DEFAULTS_SCHEMA)
+    assert listed(served)[0].startswith("JobD would now refuse to save schedule/n;")
 
 
 def test_a_job_keeps_its_defaults_in_its_text_its_retry_and_the_history(served, jobctl):

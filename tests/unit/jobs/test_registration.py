@@ -99,6 +99,35 @@ def test_a_group_is_free_once_its_registration_is_something_else() -> None:
         assert given.record(claim) is None
 
 
+def script(given: Scripts, module: str, code: str, **spec: Any) -> str:
+    return given.accept(type="js", backend={"module": module, "code": code}, **spec)
+
+
+def test_another_script_does_not_replace_it_unasked() -> None:
+    given = Scripts()
+    given.commit(given.register(job=script(given, "blog.js", "1"), **CRON))
+    with pytest.raises(Conflict, match=r"r was registered by another script, blog\.js"):
+        given.register(job=script(given, "shop.js", "2"), **CRON)
+    assert given.register(job=script(given, "shop.js", "2", ignore=("replaced_work",)), **CRON)
+
+
+@pytest.mark.parametrize(
+    ("module", "code"), [("blog.js", "2"), ("src/blog.ts", "2"), ("renamed.js", "1")]
+)
+def test_a_script_may_be_edited_or_renamed(module: str, code: str) -> None:
+    given = Scripts()
+    given.commit(given.register(job=script(given, "blog.js", "1"), **CRON))
+    assert given.register(job=script(given, module, code, name="other"), **CRON)
+
+
+def test_any_script_may_replace_one_that_has_finished() -> None:
+    given = Scripts()
+    given.commit(given.register(job=script(given, "blog.js", "1"), **EVENTS, limit=1))
+    given.emit(1)
+    given.fire()
+    assert given.register(job=script(given, "shop.js", "2"), **EVENTS)
+
+
 def test_another_token_takes_it_over() -> None:
     given = Scripts()
     given.commit(given.register(**CRON))
