@@ -36,6 +36,7 @@ from msgspec.structs import astuple, replace
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
 from actors.core.python.function_name import caller_of, function_of
 from actors.core.python.worker_settings import gpu_worker_kind
+from actors.core.security.confinement import GET_HOST
 from actors.core.supervisor.container_rules import IMAGE_BUILDS, NO_BUILDS
 from actors.core.supervisor.isolation import ISOLATED_JOBS
 from actors.core.supervisor.pools.settings import KINDS
@@ -174,6 +175,9 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
         """Return why a job would wait even if the pool were empty."""
         if (kind := KINDS.get(self.kind)) is not None and spec.type not in kind.job_types:
             text = f"the job has type {spec.type}, but {kind.description}; {kind.remedy(spec.type)}"
+            return [Reason("type", text, True)]
+        if spec.confined and self.kind != "kubernetes":
+            text = f"the pool can't isolate jobs, so they need the scope host; {GET_HOST}"
             return [Reason("type", text, True)]
         asked, most = spec.resources, self.largest
         beyond = [
@@ -482,7 +486,7 @@ def _wrong_node(spec: JobSpec, node: NodeCapacity) -> list[Reason]:
     has_executor = spec.executor in node.executors
     if not has_executor and spec.placement.pool is None:
         reasons.append(Reason("executor", f"the node can't run {spec.type} jobs", True))
-    elif spec.isolated and ISOLATED_JOBS not in node.executors:
+    elif spec.is_isolated and ISOLATED_JOBS not in node.executors:
         text = "the node can't isolate jobs; `jobctl node doctor` says why"
         reasons.append(Reason("isolation", text, True))
     elif spec.build is not None and IMAGE_BUILDS not in node.executors:
@@ -531,6 +535,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.preempt and spec.priority,
         spec.checkpoint is None,
         spec.isolated,
+        spec.confined,
         spec.build is None,
         spec.gpu and gpu_worker_kind(spec),
         caller_of(spec),

@@ -54,6 +54,7 @@ def register(
     principal: str,
     now_ms: int,
     starts: Starts | None = None,
+    is_confined: bool = False,
 ) -> Txn | None:
     """Return the transaction that creates or replaces a registration, None if nothing changes.
 
@@ -62,6 +63,7 @@ def register(
     """
     before = _owned(view, name)
     template, pinned = _template(view, name, wanted)
+    template = replace(template, confined=template.confined or is_confined)
     fingerprint = _fingerprint(template, wanted, principal)
     if before and before.fingerprint == fingerprint and not before.has_expired(now_ms):
         return None
@@ -248,6 +250,7 @@ def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec,
         idempotent=idempotent,
         node_lost=NodeLost.default(idempotent=idempotent),
         ignore=tuple(code for code in own_codes(parent) if code in SCRIPT_FAILURES),
+        confined=parent.confined,
     )
     if (size := len(encode(template))) > limits.SPEC_BYTES:
         raise TooLarge(

@@ -22,7 +22,7 @@ from msgspec.structs import replace
 
 from actors.model.optional_needs import with_optional_needs
 from actors.model.pipeline import PipelineSpec, StepSpec
-from actors.model.spec import JobSpec
+from actors.model.spec import PROCESS_TYPES, JobSpec
 from actors.model.templates import HOLE
 
 DEFAULTS_SCHEMA: Final = 13
@@ -40,7 +40,6 @@ SCRIPT_FAILURES: Final = {
 EARLIER_SHELL: Final = ("/bin/sh", "-c")
 EARLIER_UMASK: Final = 0o077
 
-_PROCESSES: Final = ("command", "python")
 _UMASK_KEY: Final = re.compile(r'umask"?:')
 _ENTRY: Final = re.compile(r"\b(?:run|main)\b")
 _IMPORT: Final = re.compile(r"\b(?:import|require|from)\b")
@@ -49,7 +48,9 @@ _HAS_INTERPRETER: Final = re.compile(r"\ufeff?\s*#!")
 
 def with_added_keys(spec: JobSpec) -> JobSpec:
     """Return a job as it was stored with the earlier defaults."""
-    if spec.type in _PROCESSES and (spec.umask != EARLIER_UMASK or _UMASK_KEY.search(spec.source)):
+    if spec.type in PROCESS_TYPES and (
+        spec.umask != EARLIER_UMASK or _UMASK_KEY.search(spec.source)
+    ):
         spec = replace(spec, has_own_umask=True)  # which earlier releases didn't record
     added = spec.added or missing_keys(spec)
     return replace(spec, ignore=_with_codes(spec.ignore, added), added=added) if added else spec
@@ -68,7 +69,7 @@ def pipeline_with_added_keys(spec: PipelineSpec) -> PipelineSpec:
 
 def with_added_job_keys(job: dict[str, Any]) -> dict[str, Any]:
     """Return the written job of a step with the keys that give it the earlier shell and umask."""
-    keys = {UMASK: f"{EARLIER_UMASK:03o}"} if job.get("type") in _PROCESSES else {}
+    keys = {UMASK: f"{EARLIER_UMASK:03o}"} if job.get("type") in PROCESS_TYPES else {}
     for key in (SHELL, "command"):
         script = job.get(key)
         if isinstance(script, str) and _is_bare(script) and not HOLE.fullmatch(script):
@@ -98,7 +99,7 @@ def missing_keys(spec: JobSpec) -> tuple[str, ...]:
         has_schema=spec.input_schema is not None,
     )
     keys = [code for code in codes if code not in spec.ignore]
-    if spec.type in _PROCESSES and not spec.has_own_umask:
+    if spec.type in PROCESS_TYPES and not spec.has_own_umask:
         keys.append(UMASK)
     *shell, script = spec.command_line or ("",)
     if tuple(shell) == EARLIER_SHELL and _is_bare(script) and shell[0] not in spec.source:
@@ -145,11 +146,11 @@ def _new_failures(
         yield "discarded_changes"
     if has_schema:
         yield "malformed_date"
-    if kind in (*_PROCESSES, "container"):
+    if kind in (*PROCESS_TYPES, "container"):
         yield "process_out_of_memory"
-    if kind in (*_PROCESSES, "container", "wasm") and not is_call:
+    if kind in (*PROCESS_TYPES, "container", "wasm") and not is_call:
         yield "truncated_output"
-    if kind in _PROCESSES:
+    if kind in PROCESS_TYPES:
         yield "unfinished_work"
     if has_artifacts:
         yield "unmatched_artifacts"

@@ -43,6 +43,7 @@ class AppCode(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defa
     functions: dict[str, Function]
     definitions: list[dict[str, Any]] | None = None
     has_new_defaults: bool = False  # or else its specs are read with added keys
+    confined: bool = False  # as in a job's spec
 
 
 class Version(msgspec.Struct, frozen=True, array_like=True):

@@ -48,6 +48,7 @@ from actors.model.retention import RetentionPolicy
 from actors.model.run import Run, RunSlot, Step
 from actors.model.saved_place import SavedPlace
 from actors.model.schedule import Schedule
+from actors.model.scopes import schema_of_scopes
 from actors.model.secret import SealKey, Secret
 from actors.model.session import Session
 from actors.model.spec import JobSpec
@@ -139,7 +140,11 @@ GATE_RECORDS: Final = (
     *(Token, IdempotencyKey, Authority, NodeCertificate),  # by which an admin reaches the node
     *(FileSet, bool),  # the archive for a member's upgrade, and the reference to that archive
 )
-_NEEDS: Final = NEEDS | dict.fromkeys(GATE_RECORDS, lambda _: 1)
+_NEEDS: Final = (
+    NEEDS
+    | dict.fromkeys(GATE_RECORDS, lambda _: 1)
+    | {Token: lambda token: schema_of_scopes(token.scopes, 1)}
+)
 _DECODERS: Final = {kind: msgspec.msgpack.Decoder(record) for kind, record in RECORD_TYPES.items()}
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _SCHEMA_BYTE: Final = tuple(bytes([schema]) for schema in range(SCHEMA + 1))

@@ -103,6 +103,7 @@ class PipelineSpec(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     notify: bool = False
     ignore: tuple[str, ...] = ()  # the codes of the notices to hide, for its steps too
     added: tuple[str, ...] = ()  # as in a job's spec
+    confined: bool = False  # likewise
 
 
 def scheduled_inputs(schedule: Any) -> dict[str, Any]:

@@ -36,6 +36,7 @@ from actors.model.workspace import WorkspaceId
 
 __all__ = [
     "KILL_GRACE_MS",
+    "PROCESS_TYPES",
     "SAVE_GRACE_MS",
     "Backoff",
     "Checkpoint",
@@ -52,6 +53,7 @@ __all__ = [
     "pool_executor",
 ]
 
+PROCESS_TYPES: Final = frozenset(("command", "python"))  # the job types that can be isolated
 USUAL_UMASK: Final = 0o022
 KILL_GRACE_MS: Final = 10_000
 SAVE_GRACE_MS: Final = 60_000  # the default of a job with a checkpoint
@@ -282,6 +284,20 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     has_own_umask: Annotated[bool, UNCACHED] = False
     # added by the node if the job may have got a withheld output; see `actors/core/job/output.py`
     withheld: Annotated[bool, UNCACHED] = False
+    # added by the node if the submitter lacks the scope `host`; see `confinement.py`
+    confined: bool = False
+
+    @property
+    def is_isolated(self) -> bool:
+        """Whether its node isolates it, by its own choice or because it is confined."""
+        if self.confined and self.placement.pool is None:
+            return self.type in PROCESS_TYPES
+        return self.isolated
+
+    @property
+    def is_untrusted(self) -> bool:
+        """Whether other jobs must keep away from the files that it writes."""
+        return self.isolated or self.confined
 
     @property
     def command_line(self) -> tuple[str, ...]:

@@ -12,8 +12,6 @@ import msgspec
 
 from actors.model.ids import NAME_RE
 
-SCOPES: Final = ("read", "run", "write", "admin")
-JOB_SCOPES: Final = ("read", "run", "write")  # the most that a job gets: never `admin`
 GrantKind = Literal["app", "job", "pipeline", "trigger"]
 GRANT_RE: Final = re.compile(f"(app|job|pipeline|trigger)/{NAME_RE.pattern}")
 
@@ -37,7 +35,7 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
 
     name: str
     secret_hash: bytes
-    scopes: tuple[str, ...]
+    scopes: tuple[str, ...]  # in the stored form of `scopes.py`
     created_ms: int
     expires_ms: int = 0
     node: str = ""

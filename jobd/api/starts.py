@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Final
+from typing import Any, Final, NamedTuple
 
 from msgspec.structs import replace
 
 from actors.core.schedule import fire_now
 from actors.core.schedule.define import entry_of
+from actors.core.security.confinement import needs_host
 from actors.core.trigger import by_hand
 from actors.core.trigger.definition import find_trigger
 from actors.errors import Forbidden
+from actors.model.spec import JobSpec
 from actors.model.target import Target
 from jobd.api.gateway import Written
 from jobd.api.gateway.schedules import check_input
@@ -101,9 +103,25 @@ async def _start(
     changes = call.body
     if target is not None and target.kind == "pipeline":
         changes = replace(changes, input=call.as_written("input", None))
-    return await call.gateway.starts.start(
-        fire, name, target, changes, request=request, cause=cause
-    )
+    asked = _WithoutHost(changes) if call.principal.is_confined else changes
+    return await call.gateway.starts.start(fire, name, target, asked, request=request, cause=cause)
+
+
+class _WithoutHost(NamedTuple):
+    """Changes that are checked against the very template that they would change."""
+
+    body: FireBody
+
+    def input_for(self, template: JobSpec | None) -> Any:
+        return self.body.input_for(template)
+
+    def override(self, template: JobSpec) -> JobSpec:
+        if self.body.changes_spec and not template.confined:
+            raise needs_host(
+                f"{template.name} isn't isolated, so changing anything but its input",
+                "pass the values in the input",
+            )
+        return self.body.override(template)
 
 
 def _reply(call: _Starting, written: Written, new_id: str) -> Reply:

@@ -297,6 +297,7 @@ class Ops:
     list_tokens = Endpoint("GET /tokens", "read")
     create_token = Endpoint("POST /tokens", "keyed")
     list_dependents = Endpoint("GET /tokens/{id}/dependents", "read")
+    update_token = Endpoint("POST /tokens/{id}/update", "safe")
     revoke_token = Endpoint("DELETE /tokens/{id}", "once")
     list_invites = Endpoint("GET /invites", "read")
     create_invite = Endpoint("POST /invites", "keyed")

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import msgspec
 
-from actors.model.token import SCOPES
+from actors.model.scopes import SCOPES
 from jobd.dev.fork_server import ForkServer, NodeStart
 from jobd.system.process_tree import below, holds
 

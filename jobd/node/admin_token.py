@@ -9,7 +9,7 @@ from typing import Final
 
 from actors.core.cluster.node_tokens import ADMIN, admin_of
 from actors.errors import JobdError, NoQuorum, OutcomeUnknown
-from actors.model.token import SCOPES
+from actors.model.scopes import SCOPES, apart_from_host
 from jobd.api.base.audit import recorded
 from jobd.api.gateway import RequestKey
 from jobd.node.wiring.node import Node
@@ -29,7 +29,7 @@ async def ensure_token(node: Node, file: Path) -> None:
             with recorded(node.audit, node.audit.own("create_token", "/tokens")):
                 request = RequestKey("node", None, "")
                 minted = await node.gateway.tokens.create(
-                    name, SCOPES, 0, request=request, node=own.node
+                    name, apart_from_host(SCOPES), 0, request=request, node=own.node
                 )
         except (NoQuorum, OutcomeUnknown) as error:
             # A token that was put all the same is nobody's: only its hash is there.

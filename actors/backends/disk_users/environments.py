@@ -37,7 +37,7 @@ class Environments:
         jobs: dict[bool, list[str]] = {False: [], True: []}
         for job, spec in self._running().items():
             if _may_have_one(spec):
-                jobs[self._isolates_all or spec.isolated].append(f"job {job}")
+                jobs[self._isolates_all or spec.is_isolated].append(f"job {job}")
         return {is_isolated: " or ".join(names[:3]) for is_isolated, names in jobs.items()}
 
     async def items(self) -> list[DiskItem]:

@@ -14,6 +14,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from actors.core.security.confinement import GET_HOST
 from actors.core.supervisor.launch import Container, Volume
 from actors.core.supervisor.volume import is_name, is_relative
 from actors.errors import InvalidInput
@@ -37,7 +38,8 @@ def with_checked_volumes(
             continue
         try:
             source = _source_of(volume, container, note)
-            hidden = [path for path in _private_paths(container) if path.is_relative_to(source)]
+            private = (*_private_paths(container), *map(Path, container.hidden))
+            hidden = [path for path in private if path.is_relative_to(source)]
             if volume.selinux:
                 _check_label(source, has_data=bool(hidden))
             covers += _covers(volume, source, hidden, container)
@@ -97,7 +99,14 @@ def _check_place(volume: Volume, source: Path, container: Container) -> None:
             "belongs to the node's data directory, which no container may mount; use another "
             "directory, such as ~/.cache, or a named volume",
         )
-    if not any(source.is_relative_to(_real(root)) for root in container.volume_roots):
+    roots = [root for root in map(_real, container.volume_roots) if source.is_relative_to(root)]
+    if container.hidden and not any(_shows(root, source, container) for root in roots):
+        raise _refusal(
+            volume,
+            "isn't in a shared folder of this node, so mounting it needs the scope host. Use a "
+            f"named volume or `files` instead, or {GET_HOST}",
+        )
+    if not roots:
         raise _refusal(
             volume,
             "is outside the directories that containers may mount on this node "
@@ -106,6 +115,12 @@ def _check_place(volume: Volume, source: Path, container: Container) -> None:
             "execution.container.volume_roots on that node. For a service, `jobd install --share "
             f"{shlex.quote(str(source))}` does that",
         )
+
+
+def _shows(root: Path, source: Path, container: Container) -> bool:
+    """A folder may be shared inside a hidden one, such as the home."""
+    between = (path for path in map(Path, container.hidden) if path.is_relative_to(root))
+    return not any(map(source.is_relative_to, between))
 
 
 def _is_private(source: Path, container: Container) -> bool:

@@ -69,7 +69,7 @@ class HomeVolumes:
 
     @refusing("the job's home")
     def _home_of(self, spec: JobSpec) -> _Home:
-        home = self._find_home(spec.user, is_isolated=spec.isolated)
+        home = self._find_home(spec.user, is_isolated=spec.is_isolated)
         if home.path == self._isolated_home:
             home.path.mkdir(0o700, parents=True, exist_ok=True)
         return home

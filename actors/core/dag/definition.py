@@ -38,6 +38,7 @@ _CACHED: Final = 128
 _FIELDS_OF_6: Final = 9
 _FIELDS_OF_7: Final = 11
 _FIELDS_OF_8: Final = 12
+_FIELDS_OF_12: Final = 13
 _PLAIN_BYTES: Final = 512 * 1024  # a larger one is compressed, so that a transaction takes it
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(PipelineSpec)
@@ -92,8 +93,8 @@ def _encoded(spec: PipelineSpec) -> bytes:
     ]
     if (limit := spec.concurrency) is not None and not limit.shared:
         spec = replace(spec, concurrency=(limit.max, limit.key, limit.on_limit))
-    *fields, _added = msgspec.structs.astuple(replace(spec, steps=tuple(steps)))
-    counts = (_FIELDS_OF_6, _FIELDS_OF_7, _FIELDS_OF_8, len(fields))
+    fields = msgspec.structs.astuple(replace(spec, steps=tuple(steps), added=()))
+    counts = (_FIELDS_OF_6, _FIELDS_OF_7, _FIELDS_OF_8, _FIELDS_OF_12, len(fields))
     return _ENCODER.encode(next(fields[:count] for count in counts if not any(fields[count:])))
 
 

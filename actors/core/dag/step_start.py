@@ -62,7 +62,7 @@ from actors.core.spec.problems import shown
 from actors.core.store.level import too_new
 from actors.core.text.written_numbers import decode_written, encode_written, plain
 from actors.core.upgrade.earlier import place_stored
-from actors.errors import Busy, Conflict, InvalidInput, InvalidSpec, NotFound, TooLarge
+from actors.errors import Busy, Conflict, Forbidden, InvalidInput, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.job_defaults import with_earlier_defaults
@@ -420,6 +420,8 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
         raise _Unstartable("spec", NO_GROUP)
     if ignored := draft.plan.written.ignore:
         spec = msgspec.structs.replace(spec, ignore=tuple(dict.fromkeys((*spec.ignore, *ignored))))
+    if draft.plan.spec.confined:
+        spec = msgspec.structs.replace(spec, confined=True)
     if draft.plan.spec.added:
         spec = with_earlier_defaults(spec)
     if errors := date_errors(spec, spec.input):
@@ -450,6 +452,8 @@ def _job(draft: Draft, name: str, mapping: dict[str, Any], resumes: str) -> Step
         )
     except Conflict as error:
         raise _Unstartable(CHECKPOINT_GONE, error.message) from None
+    except Forbidden as error:
+        raise _Unstartable("spec", error.message) from None
     except Busy as error:
         raise _Unstartable("busy", error.message) from None
     except TooLarge as error:

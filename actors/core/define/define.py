@@ -12,6 +12,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from actors.core.attention.earlier_defaults import added_keys
+from actors.core.define.confined import check_not_of_host
 from actors.core.define.hooks import put_hook
 from actors.core.define.marks import record_owner
 from actors.core.define.pipelines import put_pipeline
@@ -48,10 +49,13 @@ def define(view: View, request: DefineRequest, now_ms: int) -> Defined:
     """Decide how to store a definition.
 
     Raises Conflict if its name, webhook path or consumer group belongs to somebody else, Busy at
-    a limit, NodeNeeded, and InvalidSpec, InvalidInput, NotFound or TooLarge for an unfit spec.
+    a limit, NodeNeeded, Forbidden, and InvalidSpec, InvalidInput, NotFound or TooLarge for an
+    unfit spec.
     """
     seen = Txn((as_read(view, request.key), *check_name(view, request)), ())
     replaced = replaced_by(view, request)
+    for key in (request.key, *replaced) if request.is_confined else ():
+        check_not_of_host(view, key)
     removal = merged(now_ms, *(remove_definition(view, key, now_ms) for key in replaced))
 
     cleared = ViewAfter(view, removal) if replaced else view

@@ -6,6 +6,7 @@ import msgspec
 
 from actors import limits
 from actors.core.alert.announce import destinations
+from actors.core.define.confined import is_of_host
 from actors.core.define.request import Files
 from actors.core.define.starters import Writing
 from actors.core.security.expired_tokens import has_ended
@@ -68,7 +69,9 @@ def _is_applied_again(writing: Writing, stored: HookRecord, spec: HookSpec) -> b
     """Return whether a file repeats a working hook, which then keeps its token."""
     if stored.disabled or has_ended(writing.view, stored.principal, writing.now_ms):
         return False
-    return isinstance(writing.request.owner, Files) and stored.spec == spec.written
+    request = writing.request
+    has_same_rights = not spec.job or is_of_host(writing.view, request.key) != request.is_confined
+    return isinstance(request.owner, Files) and stored.spec == spec.written and has_same_rights
 
 
 def _check_alert(view: View, name: str, alert: Alert) -> None:

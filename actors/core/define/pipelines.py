@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from actors import limits
 from actors.core import dag
 from actors.core.dag.step_files import refer_to_sets
@@ -26,7 +28,7 @@ from actors.model.target import Target
 def put_pipeline(writing: Writing, read: ReadPipeline) -> Txn:
     """Return the change that stores a pipeline. It has no ops if nothing differs."""
     view, request, now_ms = writing.view, writing.request, writing.now_ms
-    spec, key = read.spec, keys.pipeline(request.name)
+    spec, key = replace(read.spec, confined=request.is_confined), keys.pipeline(request.name)
     entry = view.get(key)
     if entry is None and view.count("pipeline") >= limits.PIPELINES:
         raise Busy(

@@ -55,13 +55,13 @@ class DefineRequest(NamedTuple):
     origin: Origin | None = None
     claim: Claim | None = None  # only jobctl has a project
     is_submitted: bool = False  # as a new job, so its sender may not know that the name is taken
+    is_confined: bool = False  # its sender lacks the scope `host`
 
     @classmethod
     def of_job(cls, spec: JobSpec, principal: str, owner: Owner = None) -> DefineRequest:
         """Return the request for the schedule or the trigger that a job's spec defines."""
-        if spec.trigger.recurrence is not None:
-            return cls(spec.name, spec, principal, owner)
-        return cls(spec.name, TriggerSpec.of_job(spec), principal, owner)
+        defined = spec if spec.trigger.recurrence is not None else TriggerSpec.of_job(spec)
+        return cls(spec.name, defined, principal, owner, is_confined=spec.confined)
 
     @property
     def key(self) -> str:

@@ -38,6 +38,7 @@ class Writing(NamedTuple):
     def template(self, name: str, spec: JobSpec) -> Txn:
         """Return the change that stores the spec of the definition's jobs."""
         spec = with_earlier_defaults(spec) if self.keeps_defaults else spec
+        spec = replace(spec, confined=self.request.is_confined)
         return Txn(*put_template(self.view, name, spec))
 
 

@@ -149,6 +149,7 @@ def _accept(view: View, name: str, deploy: Deploy, check: Check, node: str, now_
     spec = template_from_mapping(
         check_of(name, written, deploy.trial, deploy.python, functions) | own, is_stored=True
     )
+    spec = replace(spec, confined=code.confined)
     if _is_pinned(view, deploy, check):
         spec = replace(spec, placement=replace(spec.placement, node=node))
     principal = deploy.version.principal

@@ -11,8 +11,7 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.isolation import PROCESS_TYPES
-from actors.model.spec import JobSpec
+from actors.model.spec import PROCESS_TYPES, JobSpec
 
 CACHES: Final = ".cache"  # in a home
 VOLUME_PREFIX: Final = "jobd-volume-"  # keeps volumes apart from the caches of programs

@@ -96,6 +96,8 @@ def accept(
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
     """
     spec = _with_inherited_changes(view, retry_of, spec)
+    if not spec.confined and any(_is_confined(view, old_id) for old_id in (retry_of, resumes)):
+        spec = msgspec.structs.replace(spec, confined=True)  # it may run the old job's code
     if retry_of and (old := view.get(keys.job(retry_of))):
         caller = old.record.caller or caller  # a service can read the retry of its job
     if spec.app_call is not None:
@@ -139,6 +141,11 @@ def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
     if job.date or not (date := inherited_date(view, job)):
         return job
     return msgspec.structs.replace(job, date=date)
+
+
+def _is_confined(view: View, job_id: str | None) -> bool:
+    entry = view.get(keys.spec(job_id)) if job_id else None
+    return entry is not None and entry.record.confined
 
 
 def _with_inherited_changes(view: View, old_id: str | None, spec: JobSpec) -> JobSpec:

@@ -88,6 +88,7 @@ def _settings(spec: JobSpec) -> dict[str, object]:
         "limits": spec.limits,
         "resources": (spec.resources, spec.gpu),
         "isolated": spec.isolated,
+        "confined": spec.confined,
         "ignore": bool(files) and guards_files(spec),  # or a call would see another's changes
     }
 

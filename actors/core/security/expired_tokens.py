@@ -21,7 +21,7 @@ from actors.core.store.txn import Op
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.ids import is_id
-from actors.model.token import JOB_SCOPES
+from actors.model.scopes import of_work, to_store
 
 
 def has_ended(view: View, principal: str, now_ms: int) -> bool:
@@ -33,7 +33,7 @@ def has_ended(view: View, principal: str, now_ms: int) -> bool:
     if identity is None:
         return token.has_expired(now_ms)
     provider = view.get(keys.provider(identity.provider))
-    as_job = replace(token, scopes=JOB_SCOPES) if "admin" in token.scopes else token
+    as_job = replace(token, scopes=to_store(of_work(token.scopes)))
     return provider is None or not still_admits(provider.record, as_job, identity)
 
 

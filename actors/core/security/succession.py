@@ -18,7 +18,8 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.idempotency import IdempotencyKey
 from actors.model.keys import Key
-from actors.model.token import JOB_SCOPES, RevokedToken, Token
+from actors.model.scopes import of_work
+from actors.model.token import RevokedToken, Token
 
 
 class Standing(NamedTuple):
@@ -156,4 +157,4 @@ def _check_fit(view: View, token_id: str, old: RevokedToken, successor: str, now
 
 
 def _powers(token: Token | RevokedToken) -> set[str]:
-    return {*(JOB_SCOPES if "admin" in token.scopes else token.scopes), *token.only}
+    return {*of_work(token.scopes), *token.only}

@@ -9,6 +9,7 @@ from actors.core.sso.claims import is_email_verified, is_same_issuer, texts_of
 from actors.core.sso.rule_checks import admits_strangers
 from actors.errors import Forbidden
 from actors.model.provider import Provider, Rule
+from actors.model.scopes import in_effect
 from actors.model.token import Identity, Token
 
 _NAME_CHARS: Final = 200
@@ -113,7 +114,8 @@ def _may_match(rule: Rule, known: dict[str, str]) -> bool:
 
 
 def _covers(rule: Rule, token: Token) -> bool:
-    return "admin" in rule.scopes or {*token.scopes, *token.only} <= {*rule.scopes, *rule.only}
+    given = {*in_effect(rule.scopes), *rule.only}
+    return "admin" in given or {*in_effect(token.scopes), *token.only} <= given
 
 
 def _usable(provider: Provider, claims: dict[str, Any]) -> dict[str, Any]:

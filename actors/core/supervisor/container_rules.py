@@ -39,6 +39,12 @@ class ContainerRules(NamedTuple):
     data_entries: tuple[str, ...] = ()  # patterns of JobD's entries there
     devices: tuple[str, ...] = ()  # the devices, and folders of devices, that jobs may ask for
     allows_builds: bool = True
+    shared: tuple[str, ...] = ()  # the `volume_roots` of confined jobs
+    hidden: tuple[str, ...] = ()  # real paths that such jobs must not see, even in those folders
+
+    def for_confined(self) -> ContainerRules:
+        """Return the rules for a confined job."""
+        return self._replace(volume_roots=self.shared, engine_socket=(), new_privileges=())
 
     def allows(self, image: str) -> bool:
         """Return whether the node runs an image."""

@@ -12,11 +12,11 @@ from actors.core.supervisor.launch import Isolation, Launch
 from actors.core.supervisor.machine_variables import CACHE_FOLDERS
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Conflict
+from actors.model.spec import PROCESS_TYPES
 
 ISOLATED_HOME: Final = "isolated/home"  # in the data directory
 ISOLATED_JOBS: Final = "isolated"  # among a node's executors, if it can isolate jobs
 WITHOUT_USER: Final = "an isolated job runs as the node's user, so it can't have a `user`"
-PROCESS_TYPES: Final = frozenset(("command", "python"))  # the job types that can be isolated
 # These name folders that an isolated job can't write to. Without them, programs use its home.
 _FOLDERS: Final = frozenset(
     (*CACHE_FOLDERS, "TMPDIR", "UV_CACHE_DIR", "UV_PYTHON_INSTALL_DIR", "XDG_CACHE_HOME")

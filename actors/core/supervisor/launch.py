@@ -107,6 +107,7 @@ class Container(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     login_secret: str = ""  # the name of the secret behind `login`
     has_pull: bool = True  # the job chose `pull`, so a pool's default doesn't count
     wants_newest: bool = False  # it pulls `latest` if the registry has a newer image
+    hidden: tuple[str, ...] = ()  # of a confined job: real paths that no volume may show
 
 
 class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):

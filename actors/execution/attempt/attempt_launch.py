@@ -80,8 +80,10 @@ class LaunchBuilder:
         if entry is not None and entry.record.timeout_ms:
             made = replace(made, timeout_ms=entry.record.timeout_ms)
         made = self._with_submission(made, attempt, now_ms)
-        if self._job_types[spec.type].has_token:
-            token = job_token(self._view, key, is_isolated=bool(made.isolation))
+        if (job_type := self._job_types[spec.type]).has_token:
+            # A job that is isolated only because it is confined keeps its submitter's scopes.
+            is_walled = bool(made.isolation) and (spec.isolated or job_type.rules.is_forced)
+            token = job_token(self._view, key, is_isolated=is_walled)
             made = replace(made, token=token)
         if spec.server is not None and claim is not None:
             environment = made.environment | {"JOBD_PORT": str(claim.record.port)}

@@ -196,7 +196,7 @@ class WorkspaceFolders:
                 raise NotFound(f"{text}; {lost_files_remedy(view)}")
             await run(store.note_generation, id_, workspace.generation)
             last = await run(store.last_visit, id_)
-        is_isolated = spec.isolated or self._isolates_all
+        is_isolated = spec.is_untrusted or self._isolates_all
         if last.was_isolated and not is_isolated:  # the record knows only what the specs said
             raise isolation_refusal(spec)
         if runs_apart(spec):  # a container notices no move, and leaves no mark

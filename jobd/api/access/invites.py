@@ -12,6 +12,7 @@ from actors.core.spec.quantity import DURATION_PATTERN, duration_ms
 from actors.errors import InvalidInput, Unauthenticated
 from actors.model import keys
 from actors.model.ids import NAME_RE
+from actors.model.scopes import in_effect
 from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissions_of
 from jobd.api.base.stamp import stamp
 from jobd.api.routing.call import Call, Reply, once
@@ -71,7 +72,7 @@ async def list_invites(call: Call[ReadQuery, None]) -> Reply:
         InviteView(
             id=keys.last(key),
             name=entry.record.name,
-            scopes=entry.record.scopes,
+            scopes=in_effect(entry.record.scopes),
             only=entry.record.only,
             created_by=entry.record.creators,
             created_at=stamp(entry.record.created_ms),
@@ -102,7 +103,7 @@ async def create_invite(call: Call[ChangeQuery, InviteBody]) -> Reply:
     """
     body = call.body
     check_name(body.name)
-    scopes, only = permissions_of(body.scopes, body.only)
+    scopes, only = permissions_of(call.gateway.view, body.scopes, body.only)
     made = await call.gateway.access.invite_person(
         body.name, scopes, ttl_ms_of(body.ttl), only=only, request=call.request_key("create_invite")
     )
@@ -164,7 +165,7 @@ def logged_in(access: Access, token_id: str, token: Token) -> LoggedIn:
     return LoggedIn(
         token_id=token_id,
         name=token.name,
-        scopes=token.scopes,
+        scopes=in_effect(token.scopes),
         only=token.only,
         urls=[f"https://{address}" for address in access.public_addresses()],
         addresses=[f"{each.key.hex()}@{each.address}".removeprefix("@") for each in ports],

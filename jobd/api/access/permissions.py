@@ -11,26 +11,35 @@ from actors.core.dag import narrow
 from actors.core.dag.risky_templates import risky_templates
 from actors.core.records.names import missing_reference
 from actors.core.server.status import find_server
+from actors.core.store.level import has_new_defaults
 from actors.core.store.view import View
 from actors.core.trigger.by_hand import saved_job
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
+from actors.model.scopes import HOST, apart_from_host, to_store
 from actors.model.token import GRANT_RE, granted
 from jobd.api.views.notice_views import NoticeView
 
-Scopes = list[Literal["read", "run", "write", "admin"]]
+Scopes = list[Literal["read", "run", "write", "host", "admin"]]
 Grants = list[Annotated[str, Meta(extra_json_schema={"pattern": f"^{GRANT_RE.pattern}$"})]]
 
 _SHOWN_CHARS: Final = 80
 
 
-def permissions_of(scopes: Scopes, only: Grants) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return a new token's scopes and grants, sorted and without repeats. Raises InvalidInput."""
+def permissions_of(
+    view: View, scopes: Scopes, only: Grants
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return a new token's scopes and grants as they are stored. Raises InvalidInput.
+
+    While a node is too old to confine work, `run` still includes `host`.
+    """
     if bool(scopes) == bool(only):
         raise InvalidInput(
             "a token needs either `scopes` or `only`, and can't have both",
             remedy="Give it scopes such as read, or grants such as pipeline/embed.",
         )
+    if HOST in scopes and {"run", "admin"}.isdisjoint(scopes):
+        raise InvalidInput("the scope host allows nothing without run", remedy="Add the scope run.")
     grants = tuple(sorted(set(only)))
     if len(grants) > limits.TOKEN_GRANTS:
         raise InvalidInput(
@@ -43,7 +52,8 @@ def permissions_of(scopes: Scopes, only: Grants) -> tuple[tuple[str, ...], tuple
                 f"{grant[:_SHOWN_CHARS]!r} is not a valid grant",
                 remedy="Use app/NAME, job/NAME, pipeline/NAME or trigger/NAME, with an exact name.",
             )
-    return tuple(sorted(set(scopes))), grants
+    stored = to_store(scopes)
+    return stored if has_new_defaults(view) else apart_from_host(stored), grants
 
 
 def grant_notices(view: View, grants: tuple[str, ...]) -> list[NoticeView]:

@@ -12,11 +12,13 @@ from actors.core.security.url_policy import parse_url
 from actors.core.spec.quantity import DURATION_PATTERN, duration_text
 from actors.core.sso.claims import texts_of
 from actors.core.sso.rule_checks import check_rules, rule_warnings
+from actors.core.store.view import View
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.notice import Notice
 from actors.model.provider import ClientAuth, Provider, Rule
+from actors.model.scopes import in_effect
 from jobd.api.access.invites import check_name, ttl_ms_of
 from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissions_of
 from jobd.api.gateway.sso import missing_extra
@@ -109,7 +111,7 @@ async def list_providers(call: Call[ReadQuery, None]) -> Reply:
 )
 async def put_provider(call: Call[ChangeQuery, ProviderBody]) -> Reply:
     """Create or replace an identity provider. Sign-ins that its rules no longer allow end."""
-    name, provider = call.path("name"), _provider(call.body)
+    name, provider = call.path("name"), _provider(call.gateway.view, call.body)
     check_name(name)
     check_rules(provider)
     in_doubt = await call.gateway.sso.put(name, provider)
@@ -161,7 +163,7 @@ def _check_provider(body: ProviderBody) -> None:
         _check_ca(body.ca)
 
 
-def _provider(body: ProviderBody) -> Provider:
+def _provider(view: View, body: ProviderBody) -> Provider:
     _check_provider(body)
     is_for_people = bool(body.client_id)
     default_ttl = "12h" if is_for_people else "1h"  # a working day, or one run of a workflow
@@ -169,7 +171,7 @@ def _provider(body: ProviderBody) -> Provider:
         issuer=body.issuer,
         audience=body.client_id or body.audience,
         for_people=is_for_people,
-        rules=tuple(map(_rule, body.rules)),
+        rules=tuple(_rule(view, rule) for rule in body.rules),
         ttl_ms=ttl_ms_of(body.ttl or default_ttl),
         secret=body.client_secret.secret if body.client_secret else "",
         ca=body.ca,
@@ -180,9 +182,9 @@ def _provider(body: ProviderBody) -> Provider:
     )
 
 
-def _rule(body: RuleBody) -> Rule:
+def _rule(view: View, body: RuleBody) -> Rule:
     claims = {claim: texts_of(value) for claim, value in body.claims.items()}
-    return Rule(claims, *permissions_of(body.scopes, body.only))
+    return Rule(claims, *permissions_of(view, body.scopes, body.only))
 
 
 def _check_ca(pem: str) -> None:
@@ -198,7 +200,7 @@ def _spec(provider: Provider) -> ProviderBody:
     rules = [
         RuleBody(
             {claim: [*values] for claim, values in rule.claims.items()},
-            cast(Scopes, list(rule.scopes)),
+            cast(Scopes, list(in_effect(rule.scopes))),
             list(rule.only),
         )
         for rule in provider.rules

@@ -10,7 +10,7 @@ from actors.core.security.succession import standing
 from actors.core.store.view import View
 from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
-from actors.model.token import SCOPES
+from actors.model.scopes import SCOPES
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes

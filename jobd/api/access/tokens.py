@@ -1,4 +1,4 @@
-"""Handlers for /tokens: create, list and revoke API tokens."""
+"""Handlers for /tokens: create, list, update and revoke API tokens."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from actors.core.text.valid_names import valid_name
 from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.ids import NAME_RE
+from actors.model.scopes import in_effect
 from jobd.api.access.permissions import Grants, Scopes, grant_notices, permissions_of
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.routing.call import Call, Reply, once
@@ -37,6 +38,12 @@ class TokenBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     only: Grants = []
 
 
+class TokenUpdate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Whether the token is to have the scope `host`."""
+
+    host: bool
+
+
 class RevokeQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """`recursive` also revokes the tokens that the token has created, directly or indirectly.
 
@@ -57,7 +64,7 @@ async def list_tokens(call: Call[ReadQuery, None]) -> Reply:
             TokenView(
                 id=keys.last(key),
                 name=token.name,
-                scopes=token.scopes,
+                scopes=in_effect(token.scopes),
                 created_at=stamp(token.created_ms),
                 expires_at=stamp_or_none(token.expires_ms),
                 revision=entry.revision,
@@ -95,13 +102,27 @@ async def create_token(call: Call[ChangeQuery, TokenBody]) -> Reply:
             remedy="Omit ttl for a token that never expires.",
         )
     expires_ms = call.clock() + ttl_ms if ttl_ms else 0
-    scopes, only = permissions_of(body.scopes, body.only)
+    scopes, only = permissions_of(call.gateway.view, body.scopes, body.only)
     minted = await call.gateway.tokens.create(
         body.name, scopes, expires_ms, only=only, request=call.request_key("create_token")
     )
     notices = grant_notices(call.gateway.view, only)
     value = Minted(minted.token_id, minted.text, messages_of(notices), notices)
     return once(minted.written, value, etag=minted.written.revision)
+
+
+@ROUTES.add(
+    "POST",
+    "/tokens/{id}/update",
+    "admin",
+    "Give a token the scope host, or take it away",
+    example={"host": False},
+    status=204,
+    errors=("conflict",),
+)
+async def update_token(call: Call[ChangeQuery, TokenUpdate]) -> Reply:
+    """Choose whether a token with the scope `run` has `host`. Its saved work stays as it is."""
+    return Reply(revision=await call.gateway.tokens.set_host(call.path("id"), call.body.host))
 
 
 @ROUTES.add(

@@ -22,7 +22,7 @@ from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery, Wait, wait_seconds
 from jobd.api.routing.route import JSON, SSE
-from jobd.api.routing.submitter import submitter_of, with_origin
+from jobd.api.routing.submitter import permitted, submitter_of, with_origin
 from jobd.api.routing.waiter import lending
 from jobd.api.views.broadcast_views import (
     BroadcastDetail,
@@ -86,7 +86,8 @@ async def start_broadcast(call: Call[BroadcastStart, bytes]) -> Reply:
     warnings: list[SpecWarning] = []
     parse = partial(parse_broadcast, call.body, now_ms=call.clock(), warnings=warnings)
     spec = await read_text(parse, len(call.body))
-    spec = replace(spec, job=with_origin(call, spec.job))
+    reducer = spec.reducer and permitted(call, spec.reducer)
+    spec = replace(spec, job=permitted(call, with_origin(call, spec.job)), reducer=reducer)
     written, group_id = await gateway.broadcasts.start(
         spec, request=call.request_key("broadcast"), cause=await submitter_of(call)
     )

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
+from actors.core.define.confined import is_of_host
 from actors.core.define.define import Defined
 from actors.core.define.projects import foreign_project
 from actors.core.define.request import DefineRequest, Files
@@ -41,7 +42,7 @@ from jobd.api.routing.declaration import Routes
 from jobd.api.routing.private_variables import may_compare
 from jobd.api.routing.query import ChangeQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import claim_in, saver_of, with_origin
+from jobd.api.routing.submitter import claim_in, saved_by, with_origin
 from jobd.api.schedules.schedules import EXAMPLE
 from jobd.api.triggers.hooks import check_may_put_hook, read_hook, warnings_of_hook
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
@@ -171,6 +172,9 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     trigger or a hook names.
     """
     request, warnings = await _read(call)
+    if not call.principal.may("run"):  # a reader previews for whoever has saved the definition
+        view, key = call.gateway.view, request.key
+        request = request._replace(is_confined=bool(view.get(key)) and not is_of_host(view, key))
     if equal := _equal_in_other_project(call, request):
         return Reply(equal)
     defined = call.gateway.definitions.plan(request, _expected(call, request))
@@ -211,8 +215,8 @@ async def _read(call: Call[Any, bytes]) -> tuple[DefineRequest, list[SpecWarning
     """Return the request that a call makes, and the warnings about its spec."""
     owner = _owner_in(call.query)
     request, warnings = await _read_spec(call, name_of(call.path("name")))
-    request = request._replace(
-        owner=owner, may_replace=call.query.replace, saver=saver_of(call), claim=claim_in(call)
+    request = saved_by(call, request)._replace(
+        owner=owner, may_replace=call.query.replace, claim=claim_in(call)
     )
     if _changes_trigger(call.gateway.view, request):
         source = request.spec.stream if isinstance(request.spec, TriggerSpec) else None

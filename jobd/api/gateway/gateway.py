@@ -6,10 +6,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
+from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.peers import Peers
 from actors.core.disk.ports import OutputStore
 from actors.core.files.references import put_times
 from actors.core.job.files.file_sets import check_sent
+from actors.core.placement import NodeRoom
 from actors.core.scheduling.pool_report import why_never
 from actors.core.security.sealing import Vault
 from actors.core.store.job_index import JobIndex
@@ -170,6 +172,12 @@ class Gateway:
         """Return the checks that a spec's secrets and files exist. Raises InvalidSpec, NotFound."""
         self.check_pool(spec)
         return (*self.secrets.check(spec), *check_sent(self._state, spec))
+
+    def known_rooms(self) -> Iterator[NodeRoom]:
+        """Yield what the nodes report now, and then what all have recorded, even absent ones."""
+        yield from self.rooms()
+        nodes = (keys.last(key) for key, _ in self._state.scan(keys.NODES))
+        yield from filter(None, (recorded_room(self._state, node) for node in nodes))
 
     def check_pool(self, spec: JobSpec, path: str = "$") -> None:
         """Raise InvalidSpec if a job names a known pool that can never run it."""

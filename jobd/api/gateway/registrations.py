@@ -23,7 +23,7 @@ class Registrations:
         self._clock = clock
 
     async def put(
-        self, name: str, spec: RegistrationSpec, *, principal: str
+        self, name: str, spec: RegistrationSpec, *, principal: str, is_confined: bool = False
     ) -> tuple[int, list[SpecWarning]]:
         """Create or replace a registration, and return the revision and the warnings about that.
 
@@ -36,7 +36,13 @@ class Registrations:
         def decide() -> Txn | int:
             now_ms = self._clock.now_ms()
             txn = register(
-                self._state, name, spec, principal=principal, now_ms=now_ms, starts=starts
+                self._state,
+                name,
+                spec,
+                principal=principal,
+                now_ms=now_ms,
+                starts=starts,
+                is_confined=is_confined,
             )
             warnings[:] = edit_warnings(self._state, txn) if txn else ()
             return txn or self._state.revision

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from actors.core import revocation
 from actors.core.cluster import node_tokens
-from actors.core.security import expired_tokens, succession
+from actors.core.security import expired_tokens, host_tokens, succession
 from actors.core.security.dependents import dependents_of
 from actors.core.security.token_chains import marked
 from actors.core.store.txn import Txn, absent, at
@@ -68,6 +68,14 @@ class Tokens:
 
         if isinstance(decide(), Txn):  # at most starts there is nothing to wait for
             await self._writer.write(decide)
+
+    async def set_host(self, token_id: str, has_host: bool) -> int:
+        """Give a token the scope `host`, or take it away. Raises NotFound, Conflict."""
+
+        def decide() -> Txn:
+            return host_tokens.with_host(self._state, token_id, has_host, self._now_ms())
+
+        return await self._writer.write(decide, frees=True)
 
     def dependents(self, token_id: str) -> dict[str, list[str]]:
         """Return the names of the definitions and unfinished work that depend on a token."""

@@ -6,16 +6,14 @@ from functools import partial
 from typing import Any, Final
 
 from actors.core.attention.runs_on import runs_on
-from actors.core.deploy.contents import contents_of
 from actors.core.job.apps.deployed import code_of, find_app
 from actors.core.security.expired_tokens import has_ended
 from actors.core.store.view import Entry
 from actors.model import keys
 from actors.model.app import App, AppCode
-from jobd.api.base.reading import read_text
 from jobd.api.base.stamp import stamp
 from jobd.api.gateway.script_signs import with_signs
-from jobd.api.jobs.deploys import EXAMPLE, Functions, deployed_name
+from jobd.api.jobs.deploys import EXAMPLE, Functions, deployed_contents, deployed_name
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
@@ -92,7 +90,7 @@ async def put_app(call: Call[ChangeQuery, AppBody]) -> Reply:
     scope `run`. Supports `If-Match` and `If-None-Match: *`.
     """
     name, code = deployed_name(call), AppCode(call.body.bases, call.body.functions)
-    gateway, contents = call.gateway, await read_text(lambda: contents_of(code), len(call.raw))
+    gateway, contents = call.gateway, await deployed_contents(call, code)
     revision = await gateway.apps.put(
         name,
         contents,

@@ -10,7 +10,7 @@ import msgspec
 from msgspec import Meta
 
 from actors import limits
-from actors.core.deploy.contents import contents_of
+from actors.core.deploy.contents import Contents, contents_of
 from actors.core.deploy.requests import Wishes
 from actors.core.python.app_name import APP_NAME, FUNCTION_NAME
 from actors.errors import InvalidInput, NotFound
@@ -21,7 +21,7 @@ from jobd.api.gateway.script_signs import with_signs
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ReadQuery
-from jobd.api.routing.submitter import saver_of
+from jobd.api.routing.submitter import permitted, saver_of
 from jobd.api.view_builders.deploys import deploy_view
 from jobd.api.views.deploy_views import DeployView
 
@@ -72,6 +72,15 @@ def deployed_name(call: Call[ChangeQuery, Any]) -> str:
     return name
 
 
+async def deployed_contents(call: Call[ChangeQuery, Any], code: AppCode) -> Contents:
+    """Return a version as its sender may have it. Raises InvalidSpec, Forbidden."""
+    own = msgspec.structs.replace(code, confined=call.principal.is_confined)
+    contents = await read_text(lambda: contents_of(own), len(call.raw))
+    for spec in contents.specs:
+        permitted(call, spec)
+    return contents
+
+
 @ROUTES.add(
     "PUT",
     "/apps/{name}/deploy",
@@ -91,7 +100,7 @@ async def deploy_app(call: Call[ChangeQuery, DeployBody]) -> Reply:
     name, body = deployed_name(call), call.body
     code = AppCode(body.bases, body.functions, body.definitions)
     origin = Origin("", body.commit, body.has_edits) if body.commit else None
-    contents = await read_text(lambda: contents_of(code), len(call.raw))
+    contents = await deployed_contents(call, code)
     saver = await with_signs(call.gateway.view, call.gateway.files, saver_of(call), contents.parts)
     revision = await call.gateway.apps.deploy(
         name,

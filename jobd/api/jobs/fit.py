@@ -6,13 +6,10 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from actors.core.alert.announce import destinations
-from actors.core.cluster.absence import recorded_room
 from actors.core.cluster.node_names import is_known
 from actors.core.gpu.admission import lack
-from actors.core.placement import NodeRoom
 from actors.core.scheduling.pool_report import pool_reasons
 from actors.core.store.view import View
-from actors.model import keys
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 from actors.model.spec_warning import SpecWarning
@@ -60,7 +57,7 @@ def _node_warnings(view: View, spec: JobSpec) -> Iterator[SpecWarning]:
 def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     if spec.gpu is None:
         return []
-    lacks = [(room, lack(spec.gpu, room.cards)) for room in _rooms(gateway) if room.cards]
+    lacks = [(room, lack(spec.gpu, room.cards)) for room in gateway.known_rooms() if room.cards]
     never = [(room, found) for room, found in lacks if found is not None and found.permanent]
     if len(never) < len(lacks):
         return []
@@ -73,9 +70,11 @@ def _gpu_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
 
 def _size_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     asked = spec.resources
-    if not asked.kinds or any(not asked.beyond(room.capacity.total) for room in _rooms(gateway)):
+    if not asked.kinds or any(
+        not asked.beyond(room.capacity.total) for room in gateway.known_rooms()
+    ):
         return []
-    nodes = (room.capacity for room in _rooms(gateway))
+    nodes = (room.capacity for room in gateway.known_rooms())
     largest = min(nodes, key=lambda node: asked.share_of(node.total), default=None)
     if largest is None:
         return []
@@ -83,15 +82,6 @@ def _size_warnings(gateway: Gateway, spec: JobSpec) -> list[SpecWarning]:
     has = largest.total.text(kind)
     why = f"it needs {asked.text(kind)} {kind}, but node {largest.name} has {has}"
     return [_waiting(f"$.resources.{kind}", why, "add a larger node, or change the request")]
-
-
-def _rooms(gateway: Gateway) -> Iterator[NodeRoom]:
-    """Yield what the nodes report now, and then what they have recorded, even if they are away."""
-    yield from gateway.rooms()
-    view = gateway.view
-    yield from filter(
-        None, (recorded_room(view, keys.last(key)) for key, _ in view.scan(keys.NODES))
-    )
 
 
 def _waiting(path: str, why: str, remedy: str) -> SpecWarning:

@@ -90,7 +90,7 @@ async def put_module(call: Call[ChangeQuery, ModuleCode]) -> Reply:
     revision = await call.gateway.modules.put(
         name,
         code,
-        check_defines=call.principal.check_defines,
+        check_defines=call.principal.check_changes_module,
         if_match=call.if_match,
         if_none_match=call.if_none_match,
     )
@@ -104,6 +104,8 @@ async def delete_module(call: Call[ChangeQuery, None]) -> Reply:
     You also need the scope `run`.
     """
     revision = await call.gateway.modules.delete(
-        call.path("module"), check_defines=call.principal.check_defines, if_match=call.if_match
+        call.path("module"),
+        check_defines=call.principal.check_changes_module,
+        if_match=call.if_match,
     )
     return Reply(revision=revision)

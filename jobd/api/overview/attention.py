@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.attention.failures import PastFailures, is_settled_by_deletion
 from actors.core.attention.held_runs import held_runs_item
+from actors.core.attention.inherited_host import inherited_host_items
 from actors.core.attention.item import Item
 from actors.core.attention.lost_results import LostResults
 from actors.core.attention.pauses import is_paused, is_settled_by_pause
@@ -94,6 +95,7 @@ async def list_attention(call: Call[ReadQuery, None]) -> Reply:
     items += await _of_deletions(gateway, from_ms)
     items += gateway.retention.bulky()
     items += await earlier_work_items(view, gateway.definitions.verdicts)
+    items += inherited_host_items(view, now_ms) if call.principal.may("admin") else ()
     items += [each async for each in _of_workspaces(view)]
     items += [*gates, *live.of_pools(gateway), *await live.of_pool_waits(gateway)]
     try:

@@ -47,7 +47,7 @@ from jobd.api.routing.grants import forbidden, named
 from jobd.api.routing.private_variables import may_compare
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import origin_in, saver_of, submitter_of
+from jobd.api.routing.submitter import origin_in, permitted, saved_by, submitter_of
 from jobd.api.view_builders.fires import cron_preview
 from jobd.api.view_builders.runs import pipeline_detail, pipeline_view
 from jobd.api.view_builders.used_values import used_values
@@ -110,7 +110,7 @@ async def put_pipeline(call: Call[ChangeQuery, bytes]) -> Reply:
     request, read = await pipeline_request(call)
     call.principal.check_defines()
     revision, of_edit = await call.gateway.definitions.save(
-        request, Expected(call.if_match, call.if_none_match)
+        saved_by(call, request), Expected(call.if_match, call.if_none_match)
     )
     view = call.gateway.view
     warnings = await pipeline_warnings(view, read)
@@ -135,10 +135,10 @@ async def pipeline_request(call: Call[Any, bytes]) -> tuple[DefineRequest, ReadP
     if read.secrets or read.children or read.source or read.webhooks:
         await catch_up_of_request().by(call.gateway.barrier)  # names, and where its trigger begins
     _check_names(call.gateway.view, read)
-    await _check_pools(call, read.spec)
+    await _check_steps(call, read.spec)
     principal = call.principal.token_id
     request = DefineRequest(name, read, principal, text=call.body, origin=origin_in(call))
-    return request._replace(saver=saver_of(call)), read
+    return request, read
 
 
 @ROUTES.add(
@@ -156,7 +156,7 @@ async def validate_pipeline(call: Call[ReadQuery, bytes]) -> Reply:
     """Check a pipeline's spec, and report whether storing it would change anything."""
     read = await _read(call)
     graph = await read_text(lambda: dag.graph_of(read.spec), len(call.body))
-    await _check_pools(call, read.spec)
+    await _check_steps(call, read.spec)
     view, spec = call.gateway.view, written_form(read.spec)
     _check_names(view, read)
     stored = current_plan(view, read.spec.name) if may_compare(call.principal, spec) else None
@@ -277,12 +277,16 @@ def _check_names(view: View, read: ReadPipeline) -> None:
         raise InvalidSpec([Problem(child.path, child.line, child.column, message)])
 
 
-async def _check_pools(call: Call[Any, bytes], spec: PipelineSpec) -> None:
-    """Refuse a step that its pool can never run, as far as that is known without a run."""
+async def _check_steps(call: Call[Any, bytes], spec: PipelineSpec) -> None:
+    """Refuse a step that its pool or its sender can't run, as far as that is known before a run."""
+    is_confined = call.principal.is_confined and call.principal.may("run")
     for step in spec.steps:
-        if "type" in step.job and "placement" in step.job:
+        if "type" in step.job and (is_confined or "placement" in step.job):
             with suppress(TooManyProblemsError):  # nearly everything is a template
-                call.gateway.check_pool(readable_part(step.job), f"$.jobs.{step.name}")
+                job = readable_part(step.job)
+                call.gateway.check_pool(job, f"$.jobs.{step.name}")
+                if is_confined:
+                    permitted(call, job)
             await asyncio.sleep(0)
 
 

@@ -3,7 +3,8 @@
 No scope includes another, except that `admin` includes them all. `read` allows reading. `run`
 allows submitting, cancelling and retrying jobs. `admin` allows managing access, and `write` allows
 all other changes. Defining anything that will start jobs requires both `run` and `write`. A
-narrow token has no scopes (see `grants.py`).
+narrow token has no scopes (see `grants.py`). `host` allows running code as a node's user (see
+`without_host.py`).
 """
 
 from __future__ import annotations
@@ -14,16 +15,18 @@ from typing import TYPE_CHECKING, Final, Literal
 import msgspec
 
 from actors.core.python.variables import NO_TOKEN
+from actors.core.security.confinement import needs_host
 from actors.core.security.expired_tokens import has_ended
 from actors.core.security.job_token import find_holder, genuine_holder
 from actors.core.security.logins import find_login, is_live
-from actors.core.security.succession import lineage, standing
+from actors.core.security.succession import known, lineage, standing
 from actors.core.store.view import View
 from actors.errors import Forbidden, Unauthenticated
 from actors.model import keys
 from actors.model.keys import Key
 from actors.model.login import Login
-from actors.model.token import JOB_SCOPES, SCOPES, Token, parse_token
+from actors.model.scopes import HOST, JOB_SCOPES, SCOPES, in_effect
+from actors.model.token import Token, parse_token
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -51,9 +54,15 @@ class Principal(msgspec.Struct, frozen=True):
         """Its scopes and its attempt, which a connection to the cluster port keeps as one set."""
         return frozenset(filter(None, (*self.scopes, self.attempt)))
 
-    def as_job(self, attempt: str = "") -> Principal:
-        """Return the principal that this token's jobs act as."""
-        return Principal(self.token_id, tuple(filter(self.may, JOB_SCOPES)), attempt=attempt)
+    @classmethod
+    def of_attempt(
+        cls, view: View, attempt: str, token_id: str, stored: tuple[str, ...]
+    ) -> Principal:
+        """Return the principal that a job acts as, given the stored scopes of its submitter."""
+        spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
+        most = JOB_SCOPES if spec is None or spec.record.confined else (*JOB_SCOPES, HOST)
+        submitter = cls(token_id, in_effect(stored))
+        return cls(token_id, tuple(filter(submitter.may, most)), attempt=attempt)
 
     def credentials(self, view: View) -> tuple[Key[Token | Login], ...]:
         """Return the keys that must exist for its changes to commit. A job follows successors."""
@@ -73,6 +82,11 @@ class Principal(msgspec.Struct, frozen=True):
         return not self.scopes and bool(self.attempt)
 
     @property
+    def is_confined(self) -> bool:
+        """Whether it has scopes but lacks `host`, so that its work is confined."""
+        return bool(self.scopes) and not self.may(HOST)
+
+    @property
     def sees_values(self) -> bool:
         """Whether it may see the values of variables. Whoever submits jobs can get them anyway."""
         return self.may("run")
@@ -90,8 +104,15 @@ class Principal(msgspec.Struct, frozen=True):
                 remedy="Use a token with the scopes write and run.",
             )
 
+    def check_changes_module(self) -> None:
+        """Raise Forbidden unless the principal may change code that anybody's jobs can name."""
+        self.check_defines()
+        if self.is_confined:
+            raise needs_host("changing a module that jobs may use", "store it under a new name")
+
 
 LOCAL: Final = Principal("local", SCOPES)  # who everyone is while authentication is off
+LOCAL_JOB: Final = Principal(LOCAL.token_id, (*JOB_SCOPES, HOST))
 RECOVERY: Final = Principal("recovery-key", ("admin",))  # admitted only to /backups
 # A failed job shows only the message of its exception, so this remedy is part of the message.
 _RENEWAL: Final = "deploy its app again, or apply or submit it again, with a valid token"
@@ -107,11 +128,10 @@ def authenticate(view: View, authorization: str | None, now_ms: int) -> Principa
     entry = view.get(keys.token(token_id))
     if entry is None:
         if holder := find_holder(view, token_id, secret, now_ms):
-            return Principal(holder.token_id, holder.scopes).as_job(holder.attempt)
+            return Principal.of_attempt(view, holder.attempt, holder.token_id, holder.scopes)
         return _of_session(view, token_id, secret, now_ms)
-    return (
-        Principal(token_id, entry.record.scopes) if entry.record.accepts(secret, now_ms) else None
-    )
+    token = entry.record
+    return Principal(token_id, in_effect(token.scopes)) if token.accepts(secret, now_ms) else None
 
 
 def _of_session(view: View, login_id: str, secret: str, now_ms: int) -> Principal | None:
@@ -120,7 +140,7 @@ def _of_session(view: View, login_id: str, secret: str, now_ms: int) -> Principa
         return None
     parent = view.get(keys.token(entry.record.parent))
     assert parent is not None, "a live session has its token"
-    return Principal(entry.record.parent, parent.record.scopes, login_id)
+    return Principal(entry.record.parent, in_effect(parent.record.scopes), login_id)
 
 
 async def authenticated(
@@ -178,6 +198,8 @@ def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
         return True
     if principal.attempt and view.get(principal.attempt) is None:
         return False
+    if HOST in principal.scopes and _has_lost_host(view, principal.token_id):
+        return False
     if principal.session:
         login = view.get(keys.login(principal.session))
         return login is not None and is_live(view, login.record, now_ms)
@@ -185,3 +207,8 @@ def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
         return not has_ended(view, principal.token_id, now_ms)
     entry = view.get(keys.token(principal.token_id))
     return entry is not None and not entry.record.has_expired(now_ms)
+
+
+def _has_lost_host(view: View, token_id: str) -> bool:
+    token = known(view, token_id)
+    return token is not None and Principal(token_id, in_effect(token.scopes)).is_confined

@@ -24,6 +24,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.node_names import with_node_names
 from actors.core.security.audit import AuditDraft
+from actors.core.security.confinement import needs_host
 from actors.core.store.script_write import ScriptWrite
 from actors.core.text.choices import with_choices
 from actors.errors import (
@@ -55,6 +56,7 @@ from jobd.api.routing.principal import LOCAL, Principal, Scope
 from jobd.api.routing.private_variables import answer_for
 from jobd.api.routing.query import ChangeQuery, NoQuery, ReadQuery, SenderQuery, parse_query
 from jobd.api.routing.validity import Validity
+from jobd.api.routing.without_host import WITHOUT_HOST
 
 if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
@@ -225,6 +227,8 @@ async def _perform(route: Route, gateway: Gateway, clock: Clock, request: Reques
     ):
         if request.principal.is_narrow or (request.principal.is_isolated and not by_anybody):
             await _check_narrow(route, gateway, clock, request, catch_up)
+        elif request.principal.is_confined and route.scope in ("run", "write"):
+            await _check_confined(route, gateway, clock, request, catch_up)
         if route.is_audited:
             draft = audit_draft(route, request, clock())
             with recorded(
@@ -272,16 +276,36 @@ async def _check_narrow(
 ) -> None:
     """Check a request without scopes, and record a denial. Raises Forbidden, NotFound."""
     subject = OWN_WORK.get(route.operation) if request.principal.is_isolated else route.subject
-    try:
+    with _recording_denial(route, gateway, clock, request, "grant"):
         if subject is None:
             raise forbidden(gateway.view, request.principal, f"the scope {route.scope}")
         call = await _call(route, gateway, clock, request)
         await _read(route, gateway, partial(check_grant, subject, call), catch_up)
+
+
+async def _check_confined(
+    route: Route, gateway: Gateway, clock: Clock, request: Request, catch_up: CatchUp
+) -> None:
+    """Check a request without `host`, and record a denial. Raises Forbidden, NotFound."""
+    with _recording_denial(route, gateway, clock, request, "scope host"):
+        if route.operation not in WITHOUT_HOST:
+            raise needs_host("this request")
+        if check := WITHOUT_HOST[route.operation]:
+            call = await _call(route, gateway, clock, request)
+            await _read(route, gateway, partial(check, call), catch_up)
+
+
+@contextmanager
+def _recording_denial(
+    route: Route, gateway: Gateway, clock: Clock, request: Request, lacking: str
+) -> Iterator[None]:
+    try:
+        yield
     except (Forbidden, NotFound):
         draft = audit_draft(route, request, clock())
         path = draft.subject[:SUBJECT_CHARS]
         gateway.audit.deny(
-            replace(draft, decision="denied", outcome="grant", subject=path, args="")
+            replace(draft, decision="denied", outcome=lacking, subject=path, args="")
         )
         raise
 

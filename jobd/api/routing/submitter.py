@@ -15,9 +15,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import id_of
+from actors.core.define.request import DefineRequest
 from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.places.saver import saver_on
+from actors.core.security.confinement import check_confined, needs_host
+from actors.core.supervisor.isolation import ISOLATED_JOBS
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.cause import Cause
@@ -53,10 +56,35 @@ def claiming_attempt(call: Call[Any, Any], cause: Cause | None) -> str:
 
 
 def permitted(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
-    """Return a spec as its submitter may have it. Raises Forbidden for an isolated job's."""
-    if not call.principal.is_isolated:
+    """Return a spec as its submitter may have it. Raises Forbidden, NotFound."""
+    if call.principal.is_isolated:
+        return as_isolated_child(call.gateway.view, spec, calling_job(call))
+    is_deployed = spec.app_call is not None and spec.app_call.version  # by a token with its rights
+    if is_deployed or not call.principal.is_confined:
         return spec
-    return as_isolated_child(call.gateway.view, spec, calling_job(call))
+    spec = replace(spec, confined=True)
+    check_confined(spec)
+    call.gateway.check_pool(spec)
+    if spec.is_isolated and spec.app_call is None and not _can_isolate(call):
+        raise needs_host(
+            "no node can isolate jobs, so a command or a Python job",
+            "install bubblewrap on a node and restart that node",
+        )
+    return spec
+
+
+def _can_isolate(call: Call[Any, Any]) -> bool:
+    return any(ISOLATED_JOBS in room.capacity.executors for room in call.gateway.known_rooms())
+
+
+def saved_by(call: Call[Any, Any], request: DefineRequest) -> DefineRequest:
+    """Return a definition with its sender's node and rights. Raises Forbidden."""
+    request = request._replace(saver=saver_of(call))
+    if not call.principal.is_confined:
+        return request
+    if request.job is not None and call.principal.may("run"):  # or the request is refused anyway
+        permitted(call, request.job)
+    return request._replace(is_confined=True)
 
 
 def origin_in(call: Call[Any, Any]) -> Origin | None:

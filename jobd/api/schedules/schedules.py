@@ -28,7 +28,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import saver_of, with_origin
+from jobd.api.routing.submitter import saved_by, with_origin
 from jobd.api.schedules.schedule_views import detail_of, view_of
 from jobd.api.views.schedule_views import ScheduleDetail, SchedulePage
 
@@ -90,7 +90,7 @@ async def put_schedule(call: Call[ChangeQuery, bytes]) -> Reply:
     call.principal.check_defines()
     found += await check_code(call.gateway, spec)
     spec = with_origin(call, with_source(spec, call.body))
-    request = DefineRequest.of_job(spec, call.principal.token_id)._replace(saver=saver_of(call))
+    request = saved_by(call, DefineRequest.of_job(spec, call.principal.token_id))
     revision = await call.gateway.definitions.put(
         request, Expected(call.if_match, call.if_none_match)
     )

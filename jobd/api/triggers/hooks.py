@@ -30,7 +30,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import saver_of
+from jobd.api.routing.submitter import saved_by
 from jobd.api.triggers.source_warnings import with_pipeline_warnings
 from jobd.api.triggers.triggers import name_of, shown
 from jobd.api.view_builders.health import health_view
@@ -104,7 +104,7 @@ async def put_hook(call: Call[ChangeQuery, bytes]) -> Reply:
     check_may_put_hook(call, spec)
     warnings = warnings_of_hook(call.gateway.view, spec)
     refuse_certain(marked(warnings, ignored_by_hook(spec.written)))
-    request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
+    request = saved_by(call, DefineRequest(name, spec, call.principal.token_id))
     revision, of_edit = await call.gateway.definitions.save(
         request, Expected(call.if_match, call.if_none_match)
     )

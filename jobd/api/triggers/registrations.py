@@ -66,7 +66,7 @@ async def put_registration(call: Call[ChangeQuery, bytes]) -> Reply:
     is_new = registered_by(call.gateway.view, name) is None
     warnings = await consumer_warnings(call.gateway, name, spec.stream)
     revision, of_edit = await call.gateway.registrations.put(
-        name, spec, principal=call.principal.token_id
+        name, spec, principal=call.principal.token_id, is_confined=call.principal.is_confined
     )
     finished = is_finished(call.gateway.view, name, call.clock())
     warnings += of_edit + source_warnings(spec.events)

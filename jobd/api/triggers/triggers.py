@@ -38,7 +38,7 @@ from jobd.api.routing.cursor import page_of
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, ListQuery, ReadQuery
 from jobd.api.routing.route import JSON
-from jobd.api.routing.submitter import saver_of, with_origin
+from jobd.api.routing.submitter import saved_by, with_origin
 from jobd.api.triggers.servers import server_view
 from jobd.api.triggers.source_warnings import source_warnings, with_pipeline_warnings
 from jobd.api.view_builders.health import health_view
@@ -115,7 +115,7 @@ async def put_trigger(call: Call[ChangeQuery, bytes]) -> Reply:
     spec = await read_trigger(call)
     if spec.target is not None:
         call.principal.check_defines()
-    request = DefineRequest(name, spec, call.principal.token_id, saver=saver_of(call))
+    request = saved_by(call, DefineRequest(name, spec, call.principal.token_id))
     await check_trigger_start(call.gateway, spec)
     warnings = await consumer_warnings(call.gateway, name, spec.stream)
     warnings += with_pipeline_warnings(call.gateway.view, spec.warnings, spec.target, spec.events)

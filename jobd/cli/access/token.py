@@ -25,7 +25,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.token_names import token_id_of
 from jobd.client.work_notices import shown_notices
 
-SCOPES: Final = click.Choice(["read", "run", "write", "admin"])
+SCOPES: Final = click.Choice(["read", "run", "write", "host", "admin"])
 only_option = click.option(
     "--only",
     metavar="KIND/NAME",
@@ -77,7 +77,7 @@ _CREDENTIALS: Final = {
 
 @click.group()
 def token() -> None:
-    """Create, list and revoke API tokens."""
+    """Create, list, update and revoke API tokens."""
 
 
 @token.command()
@@ -104,6 +104,8 @@ def create(
     form: str,
 ) -> None:
     """Create an API token.
+
+    Without the scope host, the token's jobs are isolated from the node's files.
 
     The token is shown only once. With --only it is a narrow token, which can start the pipelines
     and call the apps and servers that you name, and can read and cancel only its own work.
@@ -133,6 +135,27 @@ def list_(session: Session, form: str) -> None:
     print_items(
         form, page, kind="token", columns=_TOKENS, layout=_LAYOUT, wide=(("CREATED BY", creator),)
     )
+
+
+@token.command()
+@click.argument("references", metavar="NAME|ID...", type=TOKEN, nargs=-1, required=True)
+@click.option(
+    "--host/--no-host",
+    default=None,
+    help="Give it the scope host, or take that scope away.",
+)
+@pass_session
+def update(session: Session, references: tuple[str, ...], host: bool | None) -> None:
+    """Let a token run code as a node's user, or isolate its jobs.
+
+    The work that the token has already saved keeps running as it is, until somebody saves it again.
+    """
+    if host is None:
+        raise click.UsageError("give either --host or --no-host")
+    client = session.client
+    for token_id in [client.run(token_id_of(reference)) for reference in references]:
+        client.call(Ops.update_token(token_id, body={"host": host}))
+        say_changed(f"token/{shown_id(token_id)}", "updated")
 
 
 @token.command()

@@ -41,7 +41,7 @@ from actors.runtime import (
 from jobd.api.base.audit import Origin
 from jobd.api.base.message import ApiReply, ApiRequest
 from jobd.api.base.problem import ProblemDetails
-from jobd.api.routing.principal import LOCAL, Principal
+from jobd.api.routing.principal import LOCAL, LOCAL_JOB, Principal
 from jobd.http.rates import Rates
 from jobd.node.serving.door import RequestOf
 
@@ -182,9 +182,9 @@ class JobCalls(LoopActor):
     def _principal(self, token_id: str, attempt: str) -> Principal:
         """Return who a job acts as now; the door refuses a token that is no longer valid."""
         if token_id == LOCAL.token_id:
-            return LOCAL.as_job()
+            return LOCAL_JOB
         token = known(self._view, token_id)
-        return Principal(token_id, token.scopes if token is not None else ()).as_job(attempt)
+        return Principal.of_attempt(self._view, attempt, token_id, token.scopes if token else ())
 
     def _has_room(self, token_id: str) -> bool:
         """Return whether scripts of a token may submit one more job here."""

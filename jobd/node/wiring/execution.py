@@ -29,7 +29,7 @@ from actors.core.security.sealing import Vault
 from actors.core.server.stopping import Served
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.store.state import State
-from actors.core.supervisor.isolation import PROCESS_TYPES, IsolationRules
+from actors.core.supervisor.isolation import IsolationRules
 from actors.core.supervisor.machine_variables import named_variables
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.execution.agent import NodeAgent
@@ -47,7 +47,7 @@ from actors.execution.worker_counter import WorkerCounter
 from actors.folders.windows_drive import windows_drive
 from actors.model.gpu import Card
 from actors.model.node import NodeRecord
-from actors.model.spec import pool_executor
+from actors.model.spec import PROCESS_TYPES, pool_executor
 from actors.runtime import LoopHost
 from jobd.config import ExecutionSection, NodeSection
 from jobd.dev.free_port import free_port
@@ -95,6 +95,9 @@ def start_execution(
     _start_links(actors, data, ports, settings.pools, pool_link)
     job_types = _configured(settings, data)
     job_types |= {name: replace(job_types[name], rules=isolation) for name in PROCESS_TYPES}
+    container, paths = job_types["container"], isolation.paths
+    rules = container.rules._replace(shared=paths.shared, hidden=paths.hidden)
+    job_types["container"] = replace(container, rules=rules)
     slot = partial(
         ExecutorSlot,
         state,

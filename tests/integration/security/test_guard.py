@@ -13,7 +13,7 @@ from aiohttp import web
 
 from actors import limits
 from actors.errors import ConfigError
-from actors.model.token import SCOPES
+from actors.model.scopes import SCOPES
 from jobd.http import build_app, serve
 from jobd.http.app import route_table
 from tests.unit.http.facade import Facade, facade

@@ -15,7 +15,7 @@ from typing import Final
 import pytest
 
 from actors import limits
-from actors.model.token import SCOPES
+from actors.model.scopes import SCOPES
 from jobd.api.routing.route import SSE, WEBSOCKET, Route
 from jobd.http.app import route_table
 from tests.unit.http.facade import Facade, facade
@@ -258,6 +258,7 @@ SCOPE_OF: Final = {
         "replace_ca",
         "revoke_join_token",
         "revoke_token",
+        "update_token",
         "run_query",
         "stage_backup",
         "get_backup",

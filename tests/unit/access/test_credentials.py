@@ -26,7 +26,7 @@ from actors.model.token import (
     hash_secret,
 )
 from jobd.api.routing import principal as principals
-from jobd.api.routing.principal import LOCAL, NO_TOKEN, RECOVERY, Principal
+from jobd.api.routing.principal import LOCAL_JOB, LOCAL, NO_TOKEN, RECOVERY, Principal
 from jobd.api.routing.validity import Validity
 from tests.unit.tables import Fails, cases, outcome, store, stored, written
 
@@ -151,7 +151,7 @@ def test_whether_another_node_may_know_a_rejected_token(changes, header, expecte
         "a job": ({}, ITS_JOB, [KEY, ATTEMPT]),
         "a job of an old sign-in": ({KEY: OLD_SIGN_IN}, ITS_JOB, [KEY, ATTEMPT]),
         "a job after a handover": (HANDED_OVER, ITS_JOB, ["token/heir", ATTEMPT]),
-        "a job without authentication": ({}, LOCAL.as_job(ATTEMPT), [ATTEMPT]),
+        "a job without authentication": ({}, replace(LOCAL_JOB, attempt=ATTEMPT), [ATTEMPT]),
         "a person after a handover": (HANDED_OVER, PERSON, None),
         "an expired token": ({KEY: EXPIRED}, PERSON, None),
         "an old sign-in": ({KEY: OLD_SIGN_IN}, PERSON, None),

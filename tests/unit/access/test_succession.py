@@ -146,7 +146,7 @@ def test_a_write_of_an_attempt_survives_a_replacement_that_its_node_has_not_seen
         owner = Principal(old, ("run",))
         job_id = (await a.ask("submit_job", JOB, principal=owner)).value.id
         a.open_session()
-        job = owner.as_job(a.start(job_id))
+        job = Principal.of_attempt(a.state, a.start(job_id), old, owner.scopes)
         b.replica.lags = True
         await a.ask("revoke_token", id=old, query=(("replace_with", new),))
         await b.ask("submit_job", JOB, principal=job)

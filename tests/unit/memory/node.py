@@ -57,9 +57,10 @@ from actors.model.gpu import Card
 from actors.model.level import Level
 from actors.model.node import NodeRecord
 from actors.model.reports import Report, ReportAttempt
+from actors.model.scopes import SCOPES, apart_from_host
 from actors.model.session import Session
 from actors.model.spec import pool_executor
-from actors.model.token import SCOPES, Token, format_token, hash_secret
+from actors.model.token import Token, format_token, hash_secret
 from actors.runtime import Clock, Context, Effects, LoopActor, LoopHost, PassOn, Reply, handles
 from actors.runtime.engine.letter import Letter
 from actors.store.event_bus import EventBus
@@ -372,7 +373,9 @@ class MemoryNode:
     def mint(self, *scopes: str, expires_ms: int = 0) -> str:
         """Return the text of a token with these scopes, of all without any."""
         token_id, now_ms = self.new_id(), self.host.clock.now_ms()
-        token = Token("test", hash_secret(SECRET), scopes or SCOPES, now_ms, expires_ms)
+        token = Token(
+            "test", hash_secret(SECRET), scopes or apart_from_host(SCOPES), now_ms, expires_ms
+        )
         self.commit(Txn((), ((keys.token(token_id), encode(token)),)))
         return format_token(token_id, SECRET)
 

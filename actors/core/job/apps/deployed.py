@@ -108,6 +108,7 @@ def read_spec(code: AppCode, function: str, index: int, *, is_stored: bool) -> J
         spec = template_from_mapping(written, is_stored=is_stored)
     else:
         spec = job_from_mapping(written, now_ms=0, is_stored=is_stored)
+    spec = replace(spec, confined=code.confined)
     return with_earlier_defaults(spec) if is_stored and not code.has_new_defaults else spec
 
 

@@ -22,12 +22,11 @@ from actors.core.job.work import Work, load_job
 from actors.core.python.app_name import APP
 from actors.core.spec.job_types.python import is_warm_class
 from actors.core.store.view import View
-from actors.core.supervisor.isolation import PROCESS_TYPES
 from actors.errors import Forbidden
 from actors.model import keys
 from actors.model.job import Job
 from actors.model.job_files import FileSource
-from actors.model.spec import JobSpec
+from actors.model.spec import PROCESS_TYPES, JobSpec
 
 
 def is_child(job: Job, parent_id: str) -> bool:
@@ -55,7 +54,8 @@ def as_isolated_child(view: View, spec: JobSpec, parent_id: str) -> JobSpec:
         )
     for lacking in _beyond(view, spec, parent):
         raise _lacks(lacking)
-    return replace(spec, isolated=True, idempotency_key=key, source="")  # the text lacks the key
+    spec = replace(spec, isolated=True, confined=parent.spec.confined)
+    return replace(spec, idempotency_key=key, source="")  # the text lacks the key
 
 
 def may_call_server(view: View, job_id: str, server: JobSpec) -> bool:

@@ -34,6 +34,7 @@ from actors.core.job.work import is_costly_run, load, waits_since_ms
 from actors.core.python.durable import RECORDED_CALLS, SUSPENSIONS, TIMEOUT_IS_FINAL
 from actors.core.python.failures import split_reason
 from actors.core.python.variables import LOCAL_PROJECTS, PROJECT, PROJECT_ORIGIN
+from actors.core.security.confinement import check_confined
 from actors.core.spec.job_types import JOB_TYPES, JobType
 from actors.core.spec.job_types.job_type import LaunchContext
 from actors.core.spec.output import read_output
@@ -104,6 +105,7 @@ def launch(
     """
     job_type = job_types[spec.type]
     try:
+        check_confined(spec)
         common = Launch(
             argv=spec.argv,
             environment=_given(TRACEPARENT=trace.traceparent, JOBD_DATE=date)  # a spec may set them

@@ -38,6 +38,7 @@ from actors.core.job.files.workspace import (
 from actors.core.job.stopping.displace import takes_jobs
 from actors.core.job.work import Work, load_job, put
 from actors.core.records.content import Change
+from actors.core.security.confinement import needs_host
 from actors.core.store.txn import at
 from actors.core.store.view import View
 from actors.errors import Busy, Conflict, Forbidden, NotFound
@@ -65,6 +66,8 @@ def join_line(view: View, job_id: str, job: Job, spec: JobSpec) -> Change:
     ahead, behind = line[:place], line[place:]
     if job.resumes:
         _check_newest(view, workspace, job.resumes, ahead)
+    if spec.confined:
+        check_open_to_confined(view, job.workspace)
     _check_isolation(view, workspace, spec, ahead, behind)
     _check_fit(view, workspace, spec, ahead)
     joined = replace(workspace, line=(*ahead, job_id, *behind))
@@ -139,6 +142,19 @@ def isolation_refusal(spec: JobSpec) -> Forbidden:
     )
 
 
+def check_open_to_confined(view: View, workspace_id: str) -> None:
+    """Raise Forbidden if a workspace has had or awaits runs that aren't isolated."""
+    if (workspace := workspace_of(view, workspace_id)) is None:
+        return
+    has_trusted_files = bool(workspace.claims or workspace.node) and not workspace.is_isolated
+    runs = _unfinished(view, workspace.line)
+    if has_trusted_files or not all(run.spec.is_untrusted for run in runs):
+        raise needs_host(
+            "the workspace's runs aren't isolated, so changing it",
+            "work in another copy of the project's folder",
+        )
+
+
 def _how_to_isolate(spec: JobSpec) -> str:
     return "Run a command with --isolated" if spec.type == "container" else "Add --isolated"
 
@@ -147,9 +163,9 @@ def _check_isolation(
     view: View, workspace: Workspace, spec: JobSpec, ahead: tuple[str, ...], behind: tuple[str, ...]
 ) -> None:
     """Let no plain run follow an isolated run. One that ends before its start leaves no mark."""
-    if spec.isolated:
+    if spec.is_untrusted:
         for other in _unfinished(view, behind):
-            if not other.spec.isolated:
+            if not other.spec.is_untrusted:
                 raise Conflict(
                     f"job {other.job_id} isn't isolated, and would run later in the same workspace",
                     remedy="cancel that job, or wait for it",
@@ -158,7 +174,7 @@ def _check_isolation(
     if workspace.is_isolated:
         raise isolation_refusal(spec)
     for other in _unfinished(view, ahead):
-        if other.spec.isolated:
+        if other.spec.is_untrusted:
             raise Forbidden(
                 f"job {other.job_id} is isolated, so only isolated runs may follow it in its "
                 "workspace",
@@ -215,7 +231,7 @@ def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:
         earlier_run=last_run(view, workspace),
         claims=workspace.claims + 1,
         used_ms=now_ms,
-        is_isolated=workspace.is_isolated or work.spec.isolated,
+        is_isolated=workspace.is_isolated or work.spec.is_untrusted,
     )
     key = keys.workspace(work.job.workspace)
     failed = _last_failure(view, ahead) or work.job.after_failure

@@ -13,7 +13,7 @@ from actors.model.spec import JobSpec
 
 def may_leave_strays(spec: JobSpec) -> bool:
     """Return whether a job works with sent files, and may write to its node's other folders."""
-    is_confined = spec.isolated or spec.user is not None or runs_apart(spec)
+    is_confined = spec.is_isolated or spec.user is not None or runs_apart(spec)
     return bool(spec.files) and has_own_folder(spec) and not is_confined
 
 

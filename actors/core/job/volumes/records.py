@@ -20,10 +20,11 @@ from actors import limits
 from actors.core.cluster.adoption import is_member
 from actors.core.job.work import put
 from actors.core.records.content import Change
+from actors.core.security.confinement import mounted_volumes
 from actors.core.store.level import has_new_defaults
 from actors.core.store.txn import Check, Op, Txn, as_read
 from actors.core.store.view import View
-from actors.core.supervisor.volume import is_name, volumes_of
+from actors.core.supervisor.volume import is_name
 from actors.model import keys
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
@@ -37,14 +38,14 @@ def named_volumes(spec: JobSpec) -> list[Key[VolumeNodes]]:
     """Return the keys of the named volumes that a job would use on its node."""
     if "volumes" not in spec.backend or spec.placement.pool is not None:
         return []
-    sources = (volume.get("source") or "" for volume in volumes_of(spec.backend))
+    sources = (volume.get("source") or "" for volume in mounted_volumes(spec))
     return list(_keys_of(_scope_for(spec), sources))
 
 
 def _scope_for(spec: JobSpec) -> str:
     if spec.type == "container":
         return CONTAINER
-    if spec.isolated:
+    if spec.is_isolated:
         return ISOLATED
     return USER + spec.user if spec.user else HOME
 

@@ -113,7 +113,7 @@ def _launch(launch: Launch, context: LaunchContext[CommandKeys, IsolationRules])
 def launch_process(launch: Launch, context: LaunchContext[Any, IsolationRules]) -> Launch:
     """Isolate the process, and have CUDA show it only its own GPUs, numbered as by `nvidia-smi`."""
     is_on_node = context.spec.placement.pool is None
-    if is_on_node and (context.spec.isolated or context.rules.is_forced):
+    if is_on_node and (context.spec.is_isolated or context.rules.is_forced):
         launch = isolated(launch, context.rules)
     if not launch.gpus:
         return launch

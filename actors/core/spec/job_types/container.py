@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.docker.options import COMPOSE_HINTS
+from actors.core.security.confinement import mounted_volumes
 from actors.core.spec.job_types.build import BUILD, check_build
 from actors.core.spec.job_types.compose import EXTRA_HOSTS, ULIMITS
 from actors.core.spec.job_types.job_type import SUMMARY_CHARS, JobType, LaunchContext, Values
@@ -313,6 +314,7 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
     """Raises Conflict, InvalidInput, NotFound, SealingKeyLost, Unavailable."""
     keys, rules, login = context.keys, context.rules, SecretValues()
     image = context.spec.image
+    rules = rules.for_confined() if context.spec.confined else rules
     _check_allowed(image, keys.network, rules)
     for device in keys.devices:
         if obstacle := NodeDevices(rules.devices).obstacle(device):
@@ -328,8 +330,9 @@ def _launch(launch: Launch, context: LaunchContext[ContainerKeys, ContainerRules
         image=image,
         command=keys.command,
         entrypoint=keys.entrypoint,
-        volumes=tuple([Volume(**volume) for volume in keys.volumes]),
+        volumes=tuple([Volume(**volume) for volume in mounted_volumes(context.spec)]),
         volume_roots=rules.volume_roots,
+        hidden=rules.hidden if context.spec.confined else (),
         data=rules.data,
         data_entries=rules.data_entries,
         devices=keys.devices,
