@@ -57,7 +57,7 @@ def test_a_python_job_keeps_the_other_scopes_and_its_child_is_isolated(node):
 
 def test_a_script_gains_nothing_when_an_admin_starts_it(node):
     child = reading(node.data / "admin.token")
-    code = f"export default async () => (await jobd.submit({child | {'name': 'heir'}})).id"
+    code = f"export default async () => await jobd.jobs.submit({child | {'name': 'heir'}})"
     saved = {"name": "script", "type": "js", "code": code, "trigger": "manual"}
     node.call("PUT", "/definitions/script", saved, token_for(node, "write"))
     job = finished(node, node.call("POST", "/triggers/script/fire", {})["id"])

@@ -26,7 +26,7 @@ from actors.model.token import (
     hash_secret,
 )
 from jobd.api.routing import principal as principals
-from jobd.api.routing.principal import LOCAL_JOB, LOCAL, NO_TOKEN, RECOVERY, Principal
+from jobd.api.routing.principal import LOCAL, LOCAL_JOB, NO_TOKEN, RECOVERY, Principal
 from jobd.api.routing.validity import Validity
 from tests.unit.tables import Fails, cases, outcome, store, stored, written
 

@@ -1,0 +1,337 @@
+"""What a token with `read`, `run` and `write`, but without `host`, can do with each operation.
+
+A new operation of the scope `run` or `write` fails here until you have classified it.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+from msgspec.structs import replace
+
+from actors.core.placement import PoolRoom
+from actors.core.security.expired_tokens import has_ended
+from actors.core.security.job_token import job_token
+from actors.core.sso.rules import admit, still_admits
+from actors.core.store.txn import Txn
+from actors.model import keys
+from actors.model.codec import encode
+from actors.model.ids import make_id
+from actors.model.provider import Provider, Rule
+from actors.model.scopes import in_effect, to_store
+from jobd.api.routing.principal import authenticate, is_valid
+from jobd.api.routing.without_host import WITHOUT_HOST
+from jobd.http.app import route_table
+from tests.integration.node_process import Refused
+from tests.unit.http.members import set_level
+from tests.unit.limits.node import JOB, STEP, ControlledNode
+
+SCRIPT = {"name": "script", "type": "js", "code": "export function tick() {}"}
+BOX = {"name": "box", "type": "container", "image": "alpine"}
+FUNCTION = {"name": "f", "type": "python", "code": "def f(): pass", "function": "f"}
+APP = {"bases": [FUNCTION], "functions": {"f": {}}}
+PIPELINE = {"name": "test", "jobs": {"a": STEP}}
+SAVED = JOB | {"trigger": "manual"}
+NIGHTLY = JOB | {"trigger": {"cron": "0 3 * * *"}}
+WORKSPACE = make_id(1, 1)
+
+# Each stores new work, and has the method, the path and the body of a request.
+CONFINING = {
+    "submit_job": ("POST", "/jobs", JOB),
+    "submit_batch": ("POST", "/jobs/batch", {"jobs": [JOB]}),
+    "start_broadcast": (
+        "POST",
+        "/broadcast?wait=0",
+        JOB | {"reduce": {"strategy": "js", "code": "export default () => 1"}},
+    ),
+    "put_definition": ("PUT", "/definitions/test", SAVED),
+    "put_schedule": ("PUT", "/schedules/test", NIGHTLY),
+    "put_trigger": ("PUT", "/triggers/test", JOB | {"trigger": {"event": "go"}}),
+    "put_hook": ("PUT", "/hooks/test", {"on": "go", "job": JOB}),
+    "put_pipeline": ("PUT", "/pipelines/test", PIPELINE),
+    "put_app": ("PUT", "/apps/test", APP),
+    "deploy_app": ("PUT", "/apps/test/deploy", APP),
+}
+# Each is allowed only for confined work. Its request follows that of an operation above.
+CHANGING = {
+    **{name: (name, *CONFINING[name]) for name in CONFINING if name.startswith(("put", "deploy"))},
+    "delete_schedule": ("put_schedule", "DELETE", "/schedules/test", None),
+    "delete_trigger": ("put_trigger", "DELETE", "/triggers/test", None),
+    "delete_hook": ("put_hook", "DELETE", "/hooks/test", None),
+    "delete_pipeline": ("put_pipeline", "DELETE", "/pipelines/test", None),
+    "delete_app": ("put_app", "DELETE", "/apps/test", None),
+    "roll_back_app": ("put_app", "POST", "/apps/test/rollback", {"version": 1}),
+    "fire_trigger": ("put_definition", "POST", "/triggers/test/fire", {"args": ["x"]}),
+    "fire_schedule": ("put_schedule", "POST", "/schedules/test/fire", {"environment": {"A": "b"}}),
+    "submit_job": ("submit_job", "POST", "/jobs?retry_of={id}", JOB),
+    "retry_job": ("submit_job", "POST", "/jobs/{id}/retry", {"args": ["x"]}),
+    "update_job": ("submit_job", "POST", "/jobs/{id}/update", {"node": "n1"}),
+    "exec_in_job": ("submit_job", "GET", "/jobs/{id}/exec", None),
+    "forward_port": ("submit_job", "GET", "/jobs/{id}/ports/80", None),
+    "list_live_folder": ("submit_job", "GET", "/jobs/{id}/live/folder", None),
+    "get_live_file": ("submit_job", "GET", "/jobs/{id}/live/file?path=a", None),
+}
+WITH_OWN_TESTS = {
+    *("put_registration", "delete_registration", "put_module", "record_call"),
+    *("put_workspace", "delete_workspace", "delete_workspace_paths"),
+}
+ONLY_HOST = {"delete_module": "DELETE /modules/m", "give_new_defaults": "POST /new-defaults"}
+# None of these chooses what runs: they start saved work, steer work, or read and write data.
+OPEN = """
+answer_gate backfill_schedule call_and_wait call_function call_with_file redeliver redrive_group
+rerun retry_app_calls send_hook_test trigger_pipeline
+delete_at_server forward_server get_at_server patch_at_server post_at_server put_at_server
+cancel_app_calls cancel_backfill cancel_broadcast cancel_job cancel_run delete_job delete_run
+hold_job keep_job mark_job_seen mark_run_seen release_job start_job_next unkeep_job
+pause_schedule pause_trigger resume_schedule resume_trigger
+cordon_node drain_node pause_gpus resume_gpus uncordon_node
+compare_workspace get_folder_archive list_folder_files open_job_folder read_folder_chunks
+add_chunks get_listing_chunk put_file_set put_file_times upload_archive
+begin_push delete_dataset finish_push offer_chunks push_chunks put_dataset read_dataset_chunks
+delete_value emit_event put_value
+commit_batch commit_offsets delete_group delete_topic join_group leave_group produce_batch
+produce_records put_group put_topic send_heartbeat skip_records
+"""
+
+
+@pytest.fixture
+def node():
+    with closing(ControlledNode()) as started:
+        started.node.executors = ("command", "python", "js", "container", "isolated")
+        set_level(started, 13)
+        yield started
+
+
+@pytest.fixture
+def bob(node):
+    return token(node, "bob")
+
+
+def token(node, name, *more):
+    scopes = ["read", "run", "write", *more]
+    return node.call("POST", "/tokens", {"name": name, "scopes": scopes})["token"]
+
+
+def principal(node, text):
+    return node.do(authenticate, node.node.state, f"Bearer {text}", node.node.host.clock.now_ms())
+
+
+def needs_host(node, method, path, body=None, **more):
+    answer = node.api(method, path, body, **more)
+    return answer.status == 403 and "--host" in answer.json["remedy"]
+
+
+def marks(node, kinds=("spec", "template")):
+    def read():
+        return [e.record.confined for kind in kinds for _, e in node.node.state.scan(f"{kind}/")]
+
+    return node.do(read)
+
+
+def test_every_operation_is_classified():
+    guarded = {route.operation for _, route in route_table() if route.scope in ("run", "write")}
+    allowed = {*CONFINING, *CHANGING, *WITH_OWN_TESTS, *OPEN.split()}
+    assert guarded == allowed | ONLY_HOST.keys()
+    assert WITHOUT_HOST.keys() == allowed
+
+
+@pytest.mark.parametrize("request_line", ONLY_HOST.values())
+def test_an_operation_that_is_not_listed_needs_host(node, bob, request_line):
+    assert needs_host(node, *request_line.split(), token=bob)
+
+
+@pytest.mark.parametrize("operation", CONFINING)
+def test_his_work_is_confined_even_if_an_admin_starts_it(node, bob, operation):
+    node.call(*CONFINING[operation], token=bob)
+    if operation == "put_pipeline":
+        node.call("POST", "/pipelines/test/trigger", {})
+    if operation == "put_app":
+        node.call("POST", "/apps/test/functions/f", {})
+    if operation == "put_definition":
+        node.call("POST", "/triggers/test/fire", {"args": ["x"]})
+    node.pass_time(1)
+    assert set(marks(node)) == {True}
+
+
+@pytest.mark.parametrize("is_his", [False, True])
+@pytest.mark.parametrize("operation", CHANGING)
+def test_he_changes_only_confined_work(node, bob, operation, is_his):
+    first, method, path, body = CHANGING[operation]
+    made = node.call(*CONFINING[first], token=bob if is_his else token(node, "ann", "host"))
+    path = path.format(id=made.get("id"))
+    if is_his:
+        assert node.api(method, path, body, token=bob).status != 403
+    else:
+        assert needs_host(node, method, path, body, token=bob)
+
+
+def test_he_starts_retries_and_calls_the_work_of_host_as_it_is(node, bob):
+    for operation in ("put_definition", "put_app"):
+        node.call(*CONFINING[operation])
+    job_id = node.call("POST", "/triggers/test/fire", {"input": 1}, token=bob)["id"]
+    node.run(job_id, code=1)
+    node.call("POST", f"/jobs/{job_id}/retry?latest=true", {"input": 2}, token=bob)
+    node.call("POST", f"/jobs/{job_id}/retry", {}, token=bob)
+    node.call("POST", "/apps/test/functions/f", {}, token=bob)
+    node.call("POST", "/jobs", {"name": "f", "type": "python", "deployed": "test/f"}, token=bob)
+    assert marks(node, ["spec"]) == [False] * 5
+
+
+def test_he_cannot_replace_a_definition_by_another_kind_or_count_for_it(node, bob):
+    node.call(*CONFINING["put_trigger"])
+    assert needs_host(node, "PUT", "/definitions/test?replace=trigger/test", NIGHTLY, token=bob)
+    assert needs_host(node, "POST", "/jobs?trigger=test", JOB, token=bob)
+
+
+def test_no_repeat_of_his_job_lifts_its_confinement(node, bob):
+    node.call(*CONFINING["put_definition"], token=bob)
+    job_id = node.call("POST", "/triggers/test/fire", {"args": ["his"]}, token=bob)["id"]
+    node.run(job_id, code=1)
+    node.call(*CONFINING["put_definition"])
+    assert marks(node, ["template"]) == [False]
+    node.call("POST", f"/jobs/{job_id}/retry?latest=true", {}, token=bob)
+    node.call("POST", f"/jobs?retry_of={job_id}", JOB)
+    assert marks(node, ["spec"]) == [True] * 3
+
+
+def test_host_takes_a_hook_over_by_applying_the_same_file(node, bob):
+    hook = {"name": "test", "on": "go", "job": JOB}
+    for sender, is_confined in ((bob, True), (node.token, False)):
+        node.call("PUT", "/definitions/test?file=hook.yaml", hook, token=sender)
+        assert marks(node) == [is_confined]
+
+
+@pytest.mark.parametrize("is_his", [False, True])
+def test_a_reader_previews_an_unchanged_definition_as_unchanged(node, bob, is_his):
+    node.call("PUT", "/definitions/test?file=a", SAVED, token=bob if is_his else node.token)
+    reader = node.do(node.node.mint, "read")
+    plan = node.call("POST", "/definitions/test/plan?file=a", SAVED, token=reader)
+    assert plan["result"] == "unchanged"
+
+
+def test_a_registration_is_confined_if_its_script_or_its_sender_is(node, bob):
+    his, hers = (node.call("POST", "/jobs", SCRIPT, token=t)["id"] for t in (bob, node.token))
+    wish = {"function": "tick", "cron": "0 * * * *"}
+    node.call("PUT", "/registrations/a", wish | {"job": his})
+    node.call("PUT", "/registrations/b", wish | {"job": hers}, token=bob)
+    node.call("PUT", "/registrations/c", wish | {"job": hers})
+    assert marks(node, ["template"]) == [True, True, False]
+    assert needs_host(node, "PUT", "/registrations/c", wish | {"job": his}, token=bob)
+    assert needs_host(node, "DELETE", "/registrations/c", token=bob)
+    node.call("DELETE", "/registrations/b", token=bob)
+
+
+def test_he_stores_a_new_module_but_changes_none(node, bob):
+    node.call("PUT", "/modules/m", {"code": "export default 1"}, token=bob)
+    assert needs_host(node, "PUT", "/modules/m", {"code": "export default 2"}, token=bob)
+
+
+def test_the_child_of_his_durable_function_is_confined(node, bob):
+    job_id = node.call("POST", "/jobs", FUNCTION | {"durable": True}, token=bob)["id"]
+    own = node.do(job_token, node.node.state, node.do(node.node.start, job_id))
+    call = {"attempt": 1, "number": 0, "digest": "a" * 16, "action": JOB}
+    node.call("POST", f"/jobs/{job_id}/calls", call, token=own)
+    assert marks(node) == [True, True]
+
+
+@pytest.mark.parametrize("has_run", [False, True])
+def test_he_has_workspaces_of_his_own(node, bob, has_run):
+    his, path = make_id(1, 2), f"/workspaces/{WORKSPACE}"
+    for id_, sender in ((WORKSPACE, node.token), (his, bob)):
+        node.call("PUT", f"/workspaces/{id_}", {}, token=sender)
+        job_id = node.call("POST", "/jobs", JOB | {"workspace": {"id": id_}}, token=sender)["id"]
+        if has_run:
+            node.run(job_id)
+    assert needs_host(node, "POST", "/jobs", JOB | {"workspace": {"id": WORKSPACE}}, token=bob)
+    assert needs_host(node, "PUT", path, {}, token=bob)
+    assert needs_host(node, "POST", f"{path}/prune", {"paths": ["a"]}, token=bob)
+    assert needs_host(node, "DELETE", path, token=bob)
+    node.call("POST", "/jobs", BOX | {"workspace": {"id": his}}, token=bob)
+    with pytest.raises(Refused, match="only isolated runs"):
+        node.submit(workspace={"id": his})
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        JOB | {"user": "root"},
+        BOX | {"network": "host"},
+        BOX | {"network": "databases"},
+        BOX | {"devices": ["/dev/dri"]},
+        BOX | {"volumes": ["/srv:/srv:z"]},
+    ],
+)
+def test_privileges_are_refused_when_he_submits_or_saves(node, bob, spec):
+    assert needs_host(node, "POST", "/jobs", spec, token=bob)
+    saved = spec | {"trigger": "manual"}
+    assert needs_host(node, "PUT", f"/definitions/{spec['name']}", saved, token=bob)
+    step = {key: value for key, value in spec.items() if key != "name"}
+    assert needs_host(node, "PUT", "/pipelines/test", PIPELINE | {"jobs": {"a": step}}, token=bob)
+
+
+def test_kubernetes_needs_no_isolation_and_ray_needs_host(node, bob):
+    node.node.executors = ("command",)
+    node.node.pools = {
+        kind: PoolRoom(kind=kind, slots=1, ahead=1) for kind in ("ray", "kubernetes")
+    }
+    node.call("POST", "/jobs", BOX | {"placement": {"pool": "kubernetes"}}, token=bob)
+    with pytest.raises(Refused, match="need the scope host"):
+        node.call("POST", "/jobs", JOB | {"placement": {"pool": "ray"}}, token=bob)
+    assert needs_host(node, "POST", "/jobs", JOB, token=bob)
+
+
+def test_a_job_inherits_host_but_never_admin(node, bob):
+    found = []
+    for sender in (node.token, bob):
+        job_id = node.call("POST", "/jobs", FUNCTION, token=sender)["id"]
+        own = node.do(job_token, node.node.state, node.do(node.node.start, job_id))
+        found.append(set(principal(node, own).scopes) - {"read", "run", "write"})
+    assert found == [{"host"}, set()]
+
+
+def test_host_is_nothing_without_run(node):
+    with pytest.raises(Refused, match="nothing without run"):
+        node.call("POST", "/tokens", {"name": "x", "scopes": ["read", "host"]})
+
+
+def test_a_token_from_before_the_upgrade_has_host_until_an_admin_chooses(node):
+    def listed(**more):
+        items = node.call("GET", "/attention", **more)["items"]
+        return " ".join(item["detail"] for item in items if item["subject"] == "token/host")
+
+    set_level(node, 12)
+    ann, old = token(node, "ann"), token(node, "old")
+    assert not listed()
+    set_level(node, 13)
+    token(node, "new")
+    assert "`jobctl token update ann old --no-host`" in listed()
+    assert not listed(token=ann)
+    connected = principal(node, old)
+    assert connected.may("host")
+    for text, has_host in ((ann, True), (old, False)):
+        node.call("POST", f"/tokens/{text.split('_')[1]}/update", {"host": has_host})
+        assert principal(node, text).may("host") == has_host
+    assert not listed()
+    assert not node.do(is_valid, node.node.state, connected, 0)
+    scopes = {each["name"]: set(each["scopes"]) for each in node.call("GET", "/tokens")["items"]}
+    assert scopes["old"] == scopes["new"] == scopes["ann"] - {"host"} == {"read", "run", "write"}
+
+
+def test_a_sign_in_rule_from_before_the_upgrade_has_host(node):
+    rule = Rule({"sub": ("me",)}, ("run",), ())
+    provider = Provider(
+        "https://id.example.org", "ci", for_people=False, rules=(rule,), ttl_ms=1000
+    )
+    node.do(node.node.commit, Txn((), ((keys.provider("ci"), encode(provider)),)))
+    (item,) = node.call("GET", "/attention")["items"]
+    assert "sign-in rules of ci" in item["detail"]
+    made = admit("ci", provider, {"sub": "me"}, b"", 0)
+    assert "host" in in_effect(made.scopes)
+    confining = replace(provider, rules=(replace(rule, scopes=to_store(["run"])),))
+    assert not still_admits(confining, made, made.identity)
+    node.do(
+        node.node.commit,
+        Txn((), ((keys.provider("ci"), encode(confining)), (keys.token("t"), encode(made)))),
+    )
+    assert not node.do(has_ended, node.node.state, "t", 0)
