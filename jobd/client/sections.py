@@ -153,7 +153,7 @@ class Tokens(Section[C]):
     ) -> Flow[Minted]:
         """Create a token with `scopes`, or a narrow token with grants. You get it only once.
 
-        The scopes are read, run, write and admin. `only` lists grants such as `pipeline/embed`.
+        The scopes are read, run, write, host and admin. `only` lists grants such as `app/shop`.
         """
         body = json_of({"name": name, "scopes": list(scopes), "ttl": ttl, "only": list(only)})
         minted: Minted = yield Ops.create_token(body=body).into(Minted)

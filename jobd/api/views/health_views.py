@@ -58,7 +58,8 @@ class AttentionItem(msgspec.Struct, frozen=True, kw_only=True):
 
     `kind` is `node`, `pool`, `topic`, `pipeline`, `schedule`, `trigger`, `hook`, `app`, `job`,
     `run` or `map`, and `id` is that object's id or name. The kind `definition` stands for
-    all work with earlier defaults. `level` is `error`, `warning`, or
+    all work with earlier defaults, and `token` for all that got the scope `host` in an upgrade.
+    `level` is `error`, `warning`, or
     `approval` for a run at a gate. `problem` has a few words, and `detail` the cause. `work` is the
     job or run that shows the problem, as in `job/ID`. `failures` counts the item's failures,
     and `since` is the time of the latest, or the start of a problem that lasts.

@@ -34,6 +34,7 @@ _NAMED_NODES: Final = 5
 _FAULTY: Final = ("cordoned", "lost")  # states of a GPU
 _UNFINISHED: Final = ("running", "pending", "waiting", "scheduled")
 _Item = dict[str, Any]
+_WITH_COMMANDS: Final = ("trigger", "definition", "token")
 
 
 class Overview(NamedTuple):
@@ -154,7 +155,7 @@ def _attention(attention: Attention) -> list[str]:
 
 def _has_steps(item: _Item) -> bool:
     """Commands for a trigger's records or an upgrade, and lists of work, don't fit in a row."""
-    has_commands = item["kind"] in ("trigger", "definition") and "`jobctl " in item["detail"]
+    has_commands = item["kind"] in _WITH_COMMANDS and "`jobctl " in item["detail"]
     return bool(has_commands or item["problem"] in (NO_FAILOVER, NODE_REMOVED, "outdated"))
 
 

@@ -14,7 +14,7 @@ def node(engine, shared, tmp_path_factory):
     (home / "public").mkdir(parents=True)
     for folder in (shared, home, home / "public"):
         (folder / "note").write_text(folder.name)
-    roots = f"[{shared}, {home}, {home / 'public'}]"
+    roots = f"{shared},{home},{home / 'public'}"
     environment = engine.environment | {
         "HOME": str(home),
         "JOBD_CFG_EXECUTION__CONTAINER__VOLUME_ROOTS": roots,

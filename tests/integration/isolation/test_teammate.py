@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.integration.isolation.conftest import new_node
-from tests.integration.node_process import Refused, until
+from tests.integration.node_process import Refused
 from tests.integration.python.jobs import log_of
 
 _PARENT = """\
@@ -57,13 +57,14 @@ def test_a_python_job_keeps_the_other_scopes_and_its_child_is_isolated(node):
 
 def test_a_script_gains_nothing_when_an_admin_starts_it(node):
     child = reading(node.data / "admin.token")
-    code = f"export default async () => await jobd.jobs.submit({child | {'name': 'heir'}})"
+    code = f"""export async function run() {{
+        return (await jobd.jobs.wait(await jobd.jobs.submit({child | {"name": "heir"}}))).state
+    }}"""
     saved = {"name": "script", "type": "js", "code": code, "trigger": "manual"}
     node.call("PUT", "/definitions/script", saved, token_for(node, "write"))
     job = finished(node, node.call("POST", "/triggers/script/fire", {})["id"])
-    assert job["state"] == "succeeded", job
-    (heir,) = until(lambda: node.call("GET", "/jobs?name=heir")["items"])
-    assert finished(node, heir["id"])["state"] == "failed"
+    assert job["state"] == "succeeded", job["detail"]
+    assert node.call("GET", f"/jobs/{job['id']}/output") == "failed"
 
 
 def test_his_steps_are_isolated_whoever_starts_the_pipeline(node):

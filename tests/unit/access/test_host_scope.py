@@ -35,6 +35,8 @@ PIPELINE = {"name": "test", "jobs": {"a": STEP}}
 SAVED = JOB | {"trigger": "manual"}
 NIGHTLY = JOB | {"trigger": {"cron": "0 3 * * *"}}
 WORKSPACE = make_id(1, 1)
+WEBSOCKET = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13"}
+WEBSOCKET["Sec-WebSocket-Key"] = "A" * 22 + "=="
 
 # Each stores new work, and has the method, the path and the body of a request.
 CONFINING = {
@@ -160,10 +162,11 @@ def test_he_changes_only_confined_work(node, bob, operation, is_his):
     first, method, path, body = CHANGING[operation]
     made = node.call(*CONFINING[first], token=bob if is_his else token(node, "ann", "host"))
     path = path.format(id=made.get("id"))
+    headers = WEBSOCKET if operation in ("exec_in_job", "forward_port") else None
     if is_his:
-        assert node.api(method, path, body, token=bob).status != 403
+        assert node.api(method, path, body, token=bob, headers=headers).status not in (403, 422)
     else:
-        assert needs_host(node, method, path, body, token=bob)
+        assert needs_host(node, method, path, body, token=bob, headers=headers)
 
 
 def test_he_starts_retries_and_calls_the_work_of_host_as_it_is(node, bob):
@@ -230,7 +233,7 @@ def test_he_stores_a_new_module_but_changes_none(node, bob):
 def test_the_child_of_his_durable_function_is_confined(node, bob):
     job_id = node.call("POST", "/jobs", FUNCTION | {"durable": True}, token=bob)["id"]
     own = node.do(job_token, node.node.state, node.do(node.node.start, job_id))
-    call = {"attempt": 1, "number": 0, "digest": "a" * 16, "action": JOB}
+    call = {"attempt": 1, "number": 1, "digest": "a" * 16, "action": JOB}
     node.call("POST", f"/jobs/{job_id}/calls", call, token=own)
     assert marks(node) == [True, True]
 
@@ -298,7 +301,7 @@ def test_host_is_nothing_without_run(node):
 def test_a_token_from_before_the_upgrade_has_host_until_an_admin_chooses(node):
     def listed(**more):
         items = node.call("GET", "/attention", **more)["items"]
-        return " ".join(item["detail"] for item in items if item["subject"] == "token/host")
+        return " ".join(item["detail"] for item in items if item["kind"] == "token")
 
     set_level(node, 12)
     ann, old = token(node, "ann"), token(node, "old")

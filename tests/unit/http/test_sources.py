@@ -75,6 +75,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         "batch",
         "cache_lookup",
         "changes",
+        "confined",
         "has_own_umask",
         "input_digest",
         "module_digest",
