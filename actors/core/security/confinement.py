@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
+from actors.core.supervisor.isolation import has_artifacts_in_cwd
 from actors.core.supervisor.volume import is_name, volumes_of
 from actors.errors import Forbidden
 from actors.model.spec import JobSpec
@@ -35,6 +36,8 @@ def check_confined(spec: JobSpec) -> None:
 def _privileges(spec: JobSpec) -> Iterator[str]:
     if spec.is_isolated and spec.user is not None:
         yield "`user`"
+    if has_artifacts_in_cwd(spec):
+        yield "artifacts in its `cwd`"
     if "build" in spec.backend:  # a Dockerfile reaches more of the machine than a container
         yield "`build`"
     if spec.devices:

@@ -12,7 +12,7 @@ from actors.core.supervisor.launch import Isolation, Launch
 from actors.core.supervisor.machine_variables import CACHE_FOLDERS
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Conflict
-from actors.model.spec import PROCESS_TYPES
+from actors.model.spec import PROCESS_TYPES, JobSpec
 
 ISOLATED_HOME: Final = "isolated/home"  # in the data directory
 ISOLATED_JOBS: Final = "isolated"  # among a node's executors, if it can isolate jobs
@@ -37,6 +37,11 @@ def isolated(launch: Launch, rules: IsolationRules) -> Launch:
     if launch.user is not None:
         raise Conflict(f"this node isolates all jobs (execution.isolate), and {WITHOUT_USER}")
     return replace(launch, isolation=rules.paths)
+
+
+def has_artifacts_in_cwd(spec: JobSpec) -> bool:
+    """Return whether the node would read for an isolated job at a path that the job may control."""
+    return bool(spec.is_isolated and spec.cwd and spec.artifacts and spec.artifacts.paths)
 
 
 def home_of(isolation: Isolation) -> str:

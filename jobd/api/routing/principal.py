@@ -58,11 +58,14 @@ class Principal(msgspec.Struct, frozen=True):
     def of_attempt(
         cls, view: View, attempt: str, token_id: str, stored: tuple[str, ...]
     ) -> Principal:
-        """Return the principal that a job acts as, given the stored scopes of its submitter."""
+        """Return the principal that a job acts as, given the scopes of the token that started it.
+
+        Its `host` comes from the author of its spec, so saved work is the same whoever starts it.
+        """
+        scopes = tuple(filter(cls(token_id, stored).may, JOB_SCOPES))
         spec = view.get(keys.spec(keys.attempt_parts(attempt)[0]))
-        most = JOB_SCOPES if spec is None or spec.record.confined else (*JOB_SCOPES, HOST)
-        submitter = cls(token_id, in_effect(stored))
-        return cls(token_id, tuple(filter(submitter.may, most)), attempt=attempt)
+        has_host = "run" in scopes and spec is not None and not spec.record.confined
+        return cls(token_id, (*scopes, HOST) if has_host else scopes, attempt=attempt)
 
     def credentials(self, view: View) -> tuple[Key[Token | Login], ...]:
         """Return the keys that must exist for its changes to commit. A job follows successors."""
@@ -198,7 +201,11 @@ def is_valid(view: View, principal: Principal, now_ms: int) -> bool:
         return True
     if principal.attempt and view.get(principal.attempt) is None:
         return False
-    if HOST in principal.scopes and _has_lost_host(view, principal.token_id):
+    if (
+        HOST in principal.scopes
+        and not principal.attempt
+        and _has_lost_host(view, principal.token_id)
+    ):
         return False
     if principal.session:
         login = view.get(keys.login(principal.session))

@@ -7,14 +7,18 @@ describes what becomes of the work that such a token submits.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any, Final
 
-from actors.core.define.confined import check_not_of_host
+from actors.core.define.confined import apps_with_dataset, check_not_of_host, is_of_host
 from actors.core.job.files.workspace_turns import check_open_to_confined
 from actors.core.security.confinement import needs_host
+from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.ids import is_id
+from jobd.api.base.catch_up import catch_up_of_request
+from jobd.api.gateway.referrers import referrers_of
 from jobd.api.routing.call import Call
 
 _Check = Callable[[Call[Any, Any]], Awaitable[None]]
@@ -52,14 +56,32 @@ async def _updates(call: Call[Any, Any]) -> None:
         await _check_job(call, call.path("id"), "moving it")
 
 
+async def _current(call: Call[Any, Any]) -> View:
+    """On a lagging node, the newest work of `host` would seem to be missing."""
+    await catch_up_of_request().by(call.gateway.barrier)
+    return call.gateway.view
+
+
 async def _changes_workspace(call: Call[Any, Any]) -> None:
-    check_open_to_confined(call.gateway.view, call.path("id"))
+    check_open_to_confined(await _current(call), call.path("id"))
+
+
+async def _changes_dataset(call: Call[Any, Any]) -> None:
+    """A dataset may contain code, such as a pickled model."""
+    view, name = await _current(call), call.path("name")
+    users = [*await referrers_of(view, keys.dataset(name)), *apps_with_dataset(view, name)]
+    for key in filter(partial(is_of_host, view), users):
+        raise needs_host(
+            f"the {keys.kind(key)} {keys.last(key)} isn't isolated, so changing its dataset {name}",
+            "choose another name",
+        )
 
 
 def _changes(*kinds: str) -> _Check:
     async def check(call: Call[Any, Any]) -> None:
+        view = await _current(call)
         for kind in kinds:
-            check_not_of_host(call.gateway.view, f"{kind}/{call.path('name')}")
+            check_not_of_host(view, f"{kind}/{call.path('name')}")
 
     return check
 
@@ -87,8 +109,7 @@ _STEERING: Final = (
 _OF_DATA: Final = (
     *("open_job_folder", "list_folder_files", "get_folder_archive", "read_folder_chunks"),
     *("upload_archive", "put_file_set", "add_chunks", "put_file_times", "get_listing_chunk"),
-    *("put_dataset", "delete_dataset", "read_dataset_chunks"),
-    *("begin_push", "offer_chunks", "push_chunks", "finish_push", "compare_workspace"),
+    *("read_dataset_chunks", "offer_chunks", "push_chunks", "compare_workspace"),
     *("put_value", "delete_value", "emit_event", "put_module"),
     *("put_topic", "delete_topic", "produce_records", "produce_batch", "commit_batch"),
     *("put_group", "delete_group", "skip_records", "join_group", "leave_group"),
@@ -103,6 +124,9 @@ WITHOUT_HOST: Final[dict[str, _Check | None]] = {
     **dict.fromkeys(("list_live_folder", "get_live_file"), _enters_job),
     **dict.fromkeys(
         ("put_workspace", "delete_workspace", "delete_workspace_paths"), _changes_workspace
+    ),
+    **dict.fromkeys(
+        ("put_dataset", "delete_dataset", "begin_push", "finish_push"), _changes_dataset
     ),
     **dict.fromkeys(("put_app", "deploy_app", "roll_back_app", "delete_app"), _changes("app")),
     **{f"delete_{kind}": _changes(kind) for kind in ("schedule", "trigger", "pipeline", "hook")},

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 import click
 
 from actors.core.text.sizes import size_text
-from actors.errors import JobdError, NotFound
+from actors.errors import Forbidden, JobdError, NotFound
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import JOB
 from jobd.cli.base.drawing.layout import Column, Layout
@@ -90,7 +90,8 @@ def _while_running(
 
             text = f"the current files of the running job can't be read: {error.message}"
             with ignoring(job["spec"]):
-                report(incomplete_download(text, "try again when the job has finished"))
+                remedy = error.remedy if isinstance(error, Forbidden) else ""
+                report(incomplete_download(text, remedy or "try again when the job has finished"))
         return None
 
 

@@ -108,9 +108,18 @@ def test_a_jobs_variables_never_reach_bubblewrap_itself(node):
 
 @pytest.mark.parametrize("name", ["data", "home", "shared"])
 def test_a_cwd_with_hidden_files_is_refused(node, name):
-    job = run(node, "true", cwd=str(node.data.parent / name), artifacts=["*"])
+    job = run(node, "true", cwd=str(node.data.parent / name))
     assert job["reason"] == "spawn"
     assert "is not in a shared folder, or contains files of the node" in job["detail"]
+
+
+def test_the_node_collects_nothing_through_a_link_that_a_job_can_change(node, shared):
+    (shared / "empty").mkdir()
+    link = node.data / "isolated/home/link"
+    run(node, f"ln -s {shared}/empty {link}")
+    job = run(node, f"ln -sfn {node.data} {link}", cwd=str(link), artifacts=["admin.token"])
+    assert not node.call("GET", f"/jobs/{job['id']}/artifacts")["items"]
+    assert "can't write artifacts in its `cwd`" in job["detail"]
 
 
 def test_a_cwd_in_the_shared_folder_works(node, shared):

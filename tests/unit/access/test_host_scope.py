@@ -17,6 +17,7 @@ from actors.core.sso.rules import admit, still_admits
 from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
+from actors.model.dataset import Dataset
 from actors.model.ids import make_id
 from actors.model.provider import Provider, Rule
 from actors.model.scopes import in_effect, to_store
@@ -77,6 +78,7 @@ CHANGING = {
 WITH_OWN_TESTS = {
     *("put_registration", "delete_registration", "put_module", "record_call"),
     *("put_workspace", "delete_workspace", "delete_workspace_paths"),
+    *("put_dataset", "delete_dataset", "begin_push", "finish_push"),
 }
 ONLY_HOST = {"delete_module": "DELETE /modules/m", "give_new_defaults": "POST /new-defaults"}
 # None of these chooses what runs: they start saved work, steer work, or read and write data.
@@ -90,7 +92,7 @@ pause_schedule pause_trigger resume_schedule resume_trigger
 cordon_node drain_node pause_gpus resume_gpus uncordon_node
 compare_workspace get_folder_archive list_folder_files open_job_folder read_folder_chunks
 add_chunks get_listing_chunk put_file_set put_file_times upload_archive
-begin_push delete_dataset finish_push offer_chunks push_chunks put_dataset read_dataset_chunks
+offer_chunks push_chunks read_dataset_chunks
 delete_value emit_event put_value
 commit_batch commit_offsets delete_group delete_topic join_group leave_group produce_batch
 produce_records put_group put_topic send_heartbeat skip_records
@@ -230,6 +232,26 @@ def test_he_stores_a_new_module_but_changes_none(node, bob):
     assert needs_host(node, "PUT", "/modules/m", {"code": "export default 2"}, token=bob)
 
 
+@pytest.mark.parametrize("is_his", [False, True])
+@pytest.mark.parametrize("user", ["definitions", "apps"])
+def test_he_changes_no_dataset_that_the_work_of_host_uses(node, bob, user, is_his):
+    job_id = node.submit()
+    node.do(
+        node.node.commit,
+        Txn((), ((keys.dataset("model"), encode(Dataset("a" * 64, 1, 1, "n1", 1))),)),
+    )
+    files = {"files": [{"dataset": "model"}]}
+    body = SAVED | files if user == "definitions" else APP | {"bases": [FUNCTION | files]}
+    node.call("PUT", f"/{user}/test", body, token=bob if is_his else node.token)
+    for method, path, body in (
+        ("PUT", "", {"job": job_id}),
+        ("POST", "/push", {}),
+        ("POST", "/push/n1/finish", {"set": "b" * 64}),
+        ("DELETE", "", None),
+    ):
+        assert needs_host(node, method, f"/datasets/model{path}", body, token=bob) != is_his
+
+
 def test_the_child_of_his_durable_function_is_confined(node, bob):
     job_id = node.call("POST", "/jobs", FUNCTION | {"durable": True}, token=bob)["id"]
     own = node.do(job_token, node.node.state, node.do(node.node.start, job_id))
@@ -259,6 +281,7 @@ def test_he_has_workspaces_of_his_own(node, bob, has_run):
     "spec",
     [
         JOB | {"user": "root"},
+        JOB | {"cwd": "/srv", "artifacts": ["admin.token"]},
         BOX | {"network": "host"},
         BOX | {"network": "databases"},
         BOX | {"devices": ["/dev/dri"]},
@@ -291,6 +314,16 @@ def test_a_job_inherits_host_but_never_admin(node, bob):
         own = node.do(job_token, node.node.state, node.do(node.node.start, job_id))
         found.append(set(principal(node, own).scopes) - {"read", "run", "write"})
     assert found == [{"host"}, set()]
+
+
+@pytest.mark.parametrize("is_his", [False, True])
+def test_saved_work_has_the_host_of_its_author_whoever_starts_it(node, bob, is_his):
+    author, starter = (bob, node.token) if is_his else (node.token, bob)
+    node.call("PUT", "/definitions/f", FUNCTION | {"trigger": "manual"}, token=author)
+    job_id = node.call("POST", "/triggers/f/fire", {}, token=starter)["id"]
+    own = node.do(job_token, node.node.state, node.do(node.node.start, job_id))
+    node.call("POST", "/jobs", JOB, token=own)
+    assert marks(node, ["spec"]) == [is_his] * 2
 
 
 def test_host_is_nothing_without_run(node):

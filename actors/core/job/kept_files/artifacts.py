@@ -39,6 +39,7 @@ from actors.core.python.variables import RESULT_FILES
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.txn import Txn, at
 from actors.core.store.view import View
+from actors.core.supervisor.isolation import has_artifacts_in_cwd
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.text.artifact_paths import all_as_collected
 from actors.model import keys
@@ -71,7 +72,7 @@ class Collected(msgspec.Struct, frozen=True):
 
 def has_artifacts(spec: JobSpec, exit_: ExitRecord) -> bool:
     """Return whether an attempt with this exit may have left artifacts (rule 1)."""
-    if spec.artifacts is None or exit_.reason == "spawn":
+    if spec.artifacts is None or exit_.reason == "spawn" or has_artifacts_in_cwd(spec):
         return False
     if exit_.reason != "killed" and not spec.durable:
         return True

@@ -17,8 +17,14 @@ from actors.core.spec.problems import Problems
 from actors.core.spec.shebang import script_argv, shown_script
 from actors.core.spec.strict_shell import in_strict_shell
 from actors.core.supervisor.cuda import cuda_variables
-from actors.core.supervisor.isolation import WITHOUT_USER, IsolationRules, isolated
+from actors.core.supervisor.isolation import (
+    WITHOUT_USER,
+    IsolationRules,
+    has_artifacts_in_cwd,
+    isolated,
+)
 from actors.core.supervisor.launch import Launch, Packages
+from actors.errors import Conflict
 from actors.limits import ARGV_BYTES, SPEC_BYTES
 from actors.model.spec import USUAL_UMASK, Checkpoint, JobSpec
 from actors.model.type_keys import CommandKeys
@@ -112,6 +118,8 @@ def _launch(launch: Launch, context: LaunchContext[CommandKeys, IsolationRules])
 
 def launch_process(launch: Launch, context: LaunchContext[Any, IsolationRules]) -> Launch:
     """Isolate the process, and have CUDA show it only its own GPUs, numbered as by `nvidia-smi`."""
+    if has_artifacts_in_cwd(context.spec):
+        raise Conflict("an isolated job can't write artifacts in its `cwd`; leave out cwd")
     is_on_node = context.spec.placement.pool is None
     if is_on_node and (context.spec.is_isolated or context.rules.is_forced):
         launch = isolated(launch, context.rules)
