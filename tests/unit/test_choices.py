@@ -39,5 +39,7 @@ def test_in_a_query():
 
 
 def test_in_a_body():
-    with pytest.raises(InvalidInput, match=r"'root' is not one of admin, read, .*scopes\[1\]"):
+    with pytest.raises(
+        InvalidInput, match=r"'root' is not one of admin, host, read, .*scopes\[1\]"
+    ):
         decode_body(TokenBody, b'{"name": "t", "scopes": ["read", "root"]}')

@@ -18,8 +18,8 @@ from actors.model.invite import Invite
 from actors.model.job import Attempt, Job
 from actors.model.login import Login
 from actors.model.provider import Provider, Rule
+from actors.model.scopes import JOB_SCOPES
 from actors.model.token import (
-    JOB_SCOPES,
     Identity,
     RevokedToken,
     Token,

@@ -70,7 +70,7 @@ def asked(operation, body=b"", records=None, **request):
     }
 )
 def test_the_permissions_of_a_new_token(scopes, only, expected):
-    assert outcome(permissions_of, scopes, only) == expected
+    assert outcome(permissions_of, stored({}), scopes, only) == expected
 
 
 @cases(

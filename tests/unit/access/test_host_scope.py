@@ -18,6 +18,7 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.dataset import Dataset
+from actors.model.file_set import FileSet
 from actors.model.ids import make_id
 from actors.model.provider import Provider, Rule
 from actors.model.scopes import in_effect, to_store
@@ -236,10 +237,12 @@ def test_he_stores_a_new_module_but_changes_none(node, bob):
 @pytest.mark.parametrize("user", ["definitions", "apps"])
 def test_he_changes_no_dataset_that_the_work_of_host_uses(node, bob, user, is_his):
     job_id = node.submit()
-    node.do(
-        node.node.commit,
-        Txn((), ((keys.dataset("model"), encode(Dataset("a" * 64, 1, 1, "n1", 1))),)),
-    )
+    digest = "a" * 64
+    held = {
+        keys.dataset("model"): Dataset(digest, 1, 1, "n1", 1),
+        keys.file_set(digest): FileSet(1, 1, ("n1",)),
+    }
+    node.do(node.node.commit, Txn((), tuple((key, encode(each)) for key, each in held.items())))
     files = {"files": [{"dataset": "model"}]}
     body = SAVED | files if user == "definitions" else APP | {"bases": [FUNCTION | files]}
     node.call("PUT", f"/{user}/test", body, token=bob if is_his else node.token)

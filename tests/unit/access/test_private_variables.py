@@ -124,7 +124,7 @@ class Coop(Shop):
     ) -> str:
         """Return the body of a response, or the first items of a stream."""
         (route,) = (each for each in ROUTES if each.operation == operation)
-        principal = Principal("local", (scope,))
+        principal = Principal("local", (scope, "host") if scope == "run" else (scope,))
         request = Request(principal, params, query, {}, body, Origin("test"))
 
         async def read() -> bytes:

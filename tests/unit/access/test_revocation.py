@@ -198,11 +198,11 @@ def test_jobctl_names_the_nodes_whose_changes_it_can_not_list(jobctl, served):  
 def test_a_month_after_the_creator_has_expired(jobctl, served) -> None:  # noqa: F811
     gone = served.do(served.node.new_id)
     for name, expires_ms in (("ci", 0), ("trial", 1)):
-        made = Token(name, b"", ("run",), 1, expires_ms, creators=(gone,))
+        made = Token(name, b"", ("read",), 1, expires_ms, creators=(gone,))
         key = keys.token(served.do(served.node.new_id))
         served.do(served.node.commit, Txn((), ((key, encode(made)),)))
     ran = jobctl("token", "revoke", gone, code=NOT_FOUND)
-    assert "(ci: run)" in ran.err and "trial" not in ran.err
+    assert "(ci: read)" in ran.err and "trial" not in ran.err
     jobctl(*ran.err.split("`")[1].split()[1:], code=0)
     assert gone.encode() not in jobctl("token", "list", "-o", "wide").out
 

@@ -13,6 +13,7 @@ from actors.errors import Busy, Conflict, Forbidden, InvalidInput, NotFound, Una
 from actors.model import keys
 from actors.model.codec import decode
 from actors.model.provider import Provider
+from actors.model.scopes import apart_from_host
 from tests.support.identity_providers import DEVELOPER, RULES
 from tests.unit.access.sign_ins import play, principal, put, redirect
 from tests.unit.http.facade import facade
@@ -59,7 +60,8 @@ def test_the_habits_of_real_providers_are_accepted():
     async def _(node, _, idp):
         idp.discovery = {"issuer": f"{idp.issuer}/", "jwks_uri": f"{idp.issuer}/keys"}
         for claims in ({"azp": "a workload"}, {"aud": ["ci", "x"], "azp": "ci"}, {"iat": 30}):
-            assert principal(node, await exchange(node, idp, **claims)).scopes == ("read", "run")
+            scopes = principal(node, await exchange(node, idp, **claims)).scopes
+            assert apart_from_host(scopes) == ("read", "run")
         with pytest.raises(Conflict, match="no page"):
             await redirect(node, idp)
 

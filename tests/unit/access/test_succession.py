@@ -13,6 +13,7 @@ from actors.core.security.job_token import job_token
 from actors.errors import Conflict, Forbidden, NotFound, Unauthenticated
 from actors.model import keys
 from actors.model.codec import RECORD_TYPES
+from actors.model.scopes import JOB_SCOPES
 from actors.model.token import hash_secret
 from jobd.api.routing.principal import Principal, authenticate, is_valid
 from tests.unit.cli.conftest import jobctl, served  # noqa: F401
@@ -35,6 +36,7 @@ class Site(LoneNode):
         return authenticate(self.state, f"Bearer {token}", self.clock.time_ms)
 
     async def token(self, *scopes, **more):
+        self.executors = ("command", "isolated")
         made = await self.ask("create_token", {"name": "t", "scopes": scopes} | more)
         self.text = made.value.token
         return self.principal(self.text)
@@ -141,9 +143,10 @@ def test_a_plain_revocation_ends_access_and_a_handover_can_follow(how):
 def test_a_write_of_an_attempt_survives_a_replacement_that_its_node_has_not_seen():
     async def scenario(a, b):
         old, new = [
-            (await a.ask("create_token", {"name": "t", "scopes": ["run"]})).value.id for _ in "ab"
+            (await a.ask("create_token", {"name": "t", "scopes": ["run", "host"]})).value.id
+            for _ in "ab"
         ]
-        owner = Principal(old, ("run",))
+        owner = Principal(old, ("run", "host"))
         job_id = (await a.ask("submit_job", JOB, principal=owner)).value.id
         a.open_session()
         job = Principal.of_attempt(a.state, a.start(job_id), old, owner.scopes)
@@ -193,7 +196,7 @@ def test_an_app_and_its_calls_survive_the_replacement_of_both_tokens():
         await node.ask("cancel_job", {}, principal=new_site, id=other)
         await refused(node.ask("list_jobs", principal=new_site), Forbidden)
         for job_id in queued, await node.call_as(new_site):
-            assert node.principal(node.token_of(job_id)).scopes == ("read", "run", "write")
+            assert node.principal(node.token_of(job_id)).scopes == (*JOB_SCOPES, "host")
 
 
 def test_the_idempotency_keys_of_a_narrow_token_pass_only_to_its_successor():

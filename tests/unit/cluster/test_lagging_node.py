@@ -818,6 +818,12 @@ async def create_token(a: Node, b: Node) -> None:
 
 
 @case
+async def update_token(a: Node, b: Node) -> None:
+    made = await a.ask("create_token", {"name": "ci", "scopes": ["run"]})
+    await b.ask("update_token", {"host": True}, id=made.value.id)
+
+
+@case
 async def revoke_token(a: Node, b: Node) -> None:
     made = await a.ask("create_token", {"name": "ci", "scopes": ["read"]})
     await b.ask("revoke_token", id=made.value.id)

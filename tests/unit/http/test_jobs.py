@@ -305,7 +305,7 @@ def test_what_is_hardly_meant_is_said_wherever_a_spec_is_taken(served: Facade) -
     (item,) = served.api("POST", "/jobs/batch", {"jobs": [spec]}).json["items"]
     put = served.api("PUT", "/schedules/a", recurring).json["warnings"]
     for (warning,) in (single, item["warnings"], put):
-        assert (warning["path"], "$B" in warning["message"]) == ("$.environment.A", True)
+        assert (warning["path"], warning["code"]) == ("$.environment.A", "unexpanded_variable")
     assert served.api("GET", "/schedules/a").json["warnings"] == []
 
 

@@ -56,6 +56,7 @@ OTHERS = {
     "cache": [Cache(1000, "2")],
     "durable": [True],
     "isolated": [True],
+    "confined": [True],
 }
 COMMAND = {"type": "command", "shell": "true"}
 PINNED = {"type": "container", "image": "alpine@sha256:" + "a" * 64}

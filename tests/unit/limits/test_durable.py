@@ -136,7 +136,7 @@ def test_only_the_running_attempt_makes_calls(node, parent) -> None:
 
 
 def test_a_sleep_that_would_outlast_the_token_is_refused_at_once(node, parent) -> None:
-    week = {"name": "week", "scopes": ["read", "run"], "ttl": "7d"}
+    week = {"name": "week", "scopes": ["read", "run", "host"], "ttl": "7d"}
     token = node.call("POST", "/tokens", week)["token"]
     parent.id = node.call("POST", "/jobs", DURABLE, token=token)["id"]
     parent.start()
