@@ -57,7 +57,7 @@ def _status(caller, method, path, body=None):
 
 
 @pytest.mark.parametrize(
-    ("given", "held"), [(["admin"], ["read", "run", "write"]), (["run"], ["run"])]
+    ("given", "held"), [(["admin"], ["read", "run", "write"]), (["run", "host"], ["run"])]
 )
 def test_a_job_has_the_scopes_of_its_submitter_except_admin(node, tmp_path, given, held):
     submitter = _as(node, _token(node, *given)["token"])

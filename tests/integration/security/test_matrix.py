@@ -18,6 +18,7 @@ from actors import limits
 from actors.model.scopes import SCOPES
 from jobd.api.routing.route import SSE, WEBSOCKET, Route
 from jobd.http.app import route_table
+from tests.unit.access.test_host_scope import ONLY_HOST
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.node import NOW_MS
 
@@ -391,7 +392,8 @@ def test_who_may(client, tokens, invalid, path: str, method: str) -> None:
         status = client.status(method, concrete, token)
         assert status in ((200, 400, 404, 503) if is_public else (401,))
     for role, token in tokens:
-        if is_public or route.scope in role or "admin" in role:
+        needed = {route.scope, *["run"] * (route.operation in ONLY_HOST)}
+        if is_public or needed <= role or "admin" in role:
             if route.produces != SSE:  # of no job: an open stream has no status to wait for
                 assert client.status(method, concrete, token) not in (401, 403, 405)
         else:

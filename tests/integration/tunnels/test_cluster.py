@@ -150,7 +150,7 @@ def test_the_command_outlasts_the_restart_of_a_node(nodes, jobs, restarted):
 
 
 def test_a_token_that_another_node_revokes_loses_its_tunnels(nodes, jobs):
-    token = nodes["cloud"].call("POST", "/tokens", {"name": "guest", "scopes": ["run"]})
+    token = nodes["cloud"].call("POST", "/tokens", {"name": "guest", "scopes": ["run", "host"]})
     with forwarded(client_of(nodes["nas"], token["token"]), jobs["pc"]) as local:
         until(local.works)
         with local.connect() as connection:

@@ -134,7 +134,7 @@ def test_a_plain_request_is_told_to_use_a_websocket(node, job):
 @pytest.mark.parametrize("ending", ["revoked", "expired"])
 def test_the_end_of_a_token_closes_its_tunnels(node, job, ending, capfd):
     ttl = "2s" if ending == "expired" else "1h"
-    token = node.call("POST", "/tokens", {"name": ending, "scopes": ["run"], "ttl": ttl})
+    token = node.call("POST", "/tokens", {"name": ending, "scopes": ["run", "host"], "ttl": ttl})
     with (
         forwarded(client_of(node, token["token"]), job) as local,
         local.connect("download 1000") as stalled,

@@ -113,7 +113,7 @@ def test_a_python_job_shares_its_surroundings(node, jobctl):
 
 
 def test_a_revoked_token_loses_its_shell(node, job, tmp_path):
-    token = node.call("POST", "/tokens", {"name": "brief", "scopes": ["read", "run"]})
+    token = node.call("POST", "/tokens", {"name": "brief", "scopes": ["read", "run", "host"]})
     with started(
         Laptop(node, tmp_path), f"--token={token['token']}", "job", "exec", job, SLEEP
     ) as process:

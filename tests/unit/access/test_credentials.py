@@ -47,8 +47,8 @@ WORK = {
     ),
     ATTEMPT: Attempt("n", 0, "s1", 0),
 }
-PERSON = Principal(ID, TOKEN.scopes)
-BROWSER, ITS_JOB = replace(PERSON, session="l"), replace(PERSON, attempt=ATTEMPT)
+PERSON = Principal(ID, ("host", *TOKEN.scopes))  # as for a token from before that scope
+BROWSER, ITS_JOB = replace(PERSON, session="l"), Principal(ID, TOKEN.scopes, attempt=ATTEMPT)
 
 
 def revoked(successor="", revoked_ms=NOW):
