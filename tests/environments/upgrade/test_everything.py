@@ -45,6 +45,7 @@ AFTER_AN_UPGRADE = {
     "a spec spells out the old default of kill_grace": "/jobs/*/source:source",
     "added keys keep the meaning of saved work": "/pipelines/*/source:source "
     "/schedules/*/source:source *:spec:jobs:*:shell",
+    "a token with run gets host": "/tokens:*:scopes*",
     "a listing says which files are private": "/jobs/*/folder:set",
     "0.5.0 knows the health of hooks": "/hooks*:health",
     "0.8.0 reports dead letters": "/triggers*picky:health:state /triggers*picky:health:problem",
