@@ -36,9 +36,8 @@ from msgspec.structs import astuple, replace
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
 from actors.core.python.function_name import caller_of, function_of
 from actors.core.python.worker_settings import gpu_worker_kind
-from actors.core.security.confinement import GET_HOST
 from actors.core.supervisor.container_rules import IMAGE_BUILDS, NO_BUILDS
-from actors.core.supervisor.isolation import ISOLATED_JOBS
+from actors.core.supervisor.isolation import GET_HOST, ISOLATED_JOBS
 from actors.core.supervisor.pools.settings import KINDS
 from actors.model.devices import NodeDevices
 from actors.model.gpu import GpuGrant, GpuWorker

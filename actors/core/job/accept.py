@@ -16,7 +16,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -95,9 +95,7 @@ def accept(
 
     `resumes` is a job whose checkpoint the new job takes over. That raises NotFound or Conflict.
     """
-    spec = _with_inherited_changes(view, retry_of, spec)
-    if not spec.confined and any(_is_confined(view, old_id) for old_id in (retry_of, resumes)):
-        spec = msgspec.structs.replace(spec, confined=True)  # it may run the old job's code
+    spec = _still_confined(view, (retry_of, resumes), _with_inherited_changes(view, retry_of, spec))
     if retry_of and (old := view.get(keys.job(retry_of))):
         caller = old.record.caller or caller  # a service can read the retry of its job
     if spec.app_call is not None:
@@ -143,9 +141,12 @@ def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
     return msgspec.structs.replace(job, date=date)
 
 
-def _is_confined(view: View, job_id: str | None) -> bool:
-    entry = view.get(keys.spec(job_id)) if job_id else None
-    return entry is not None and entry.record.confined
+def _still_confined(view: View, old_ids: Iterable[str | None], spec: JobSpec) -> JobSpec:
+    """The repeat of a confined job is confined too, because it may run the old job's code."""
+    for old_id in filter(None, old_ids):
+        if (old := view.get(keys.spec(old_id))) and old.record.confined:
+            return msgspec.structs.replace(spec, confined=True)
+    return spec
 
 
 def _with_inherited_changes(view: View, old_id: str | None, spec: JobSpec) -> JobSpec:

@@ -10,12 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from actors.core.supervisor.isolation import has_artifacts_in_cwd
+from actors.core.supervisor.isolation import GET_HOST, has_artifacts_in_cwd
 from actors.core.supervisor.volume import is_name, volumes_of
 from actors.errors import Forbidden
 from actors.model.spec import JobSpec
 
-GET_HOST: Final = "ask an admin to run `jobctl token update NAME --host` for your token"
 _VOLUME_PREFIX: Final = "jobd-confined-"
 _PLAIN_NETWORKS: Final = ("bridge", "none")
 

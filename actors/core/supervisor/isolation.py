@@ -16,6 +16,7 @@ from actors.model.spec import PROCESS_TYPES, JobSpec
 
 ISOLATED_HOME: Final = "isolated/home"  # in the data directory
 ISOLATED_JOBS: Final = "isolated"  # among a node's executors, if it can isolate jobs
+GET_HOST: Final = "ask an admin to run `jobctl token update NAME --host` for your token"
 WITHOUT_USER: Final = "an isolated job runs as the node's user, so it can't have a `user`"
 # These name folders that an isolated job can't write to. Without them, programs use its home.
 _FOLDERS: Final = frozenset(

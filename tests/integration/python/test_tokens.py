@@ -87,7 +87,7 @@ def test_the_token_is_masked_and_can_not_outlive_its_attempt(node, tmp_path):
 
 
 def test_the_token_survives_a_restart_and_ends_with_that_of_the_submitter(node, tmp_path):
-    made = _token(node, "read", "run")
+    made = _token(node, "read", "run", "host")
     with _job_of(_as(node, made["token"]), tmp_path / "told") as (job_id, _, token):
         node.kill()
         node.start()

@@ -18,7 +18,6 @@ from actors import limits
 from actors.model.scopes import SCOPES
 from jobd.api.routing.route import SSE, WEBSOCKET, Route
 from jobd.http.app import route_table
-from tests.unit.access.test_host_scope import ONLY_HOST
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.node import NOW_MS
 
@@ -392,7 +391,8 @@ def test_who_may(client, tokens, invalid, path: str, method: str) -> None:
         status = client.status(method, concrete, token)
         assert status in ((200, 400, 404, 503) if is_public else (401,))
     for role, token in tokens:
-        needed = {route.scope, *["run"] * (route.operation in ONLY_HOST)}
+        needs_host = route.operation in ("delete_module", "give_new_defaults")
+        needed = {route.scope, "run"} if needs_host else {route.scope}  # a stored run includes host
         if is_public or needed <= role or "admin" in role:
             if route.produces != SSE:  # of no job: an open stream has no status to wait for
                 assert client.status(method, concrete, token) not in (401, 403, 405)
