@@ -118,7 +118,7 @@ class _WithoutHost(NamedTuple):
     def override(self, template: JobSpec) -> JobSpec:
         if self.body.changes_spec and not template.confined:
             raise needs_host(
-                f"{template.name} isn't isolated, so changing anything but its input",
+                f"{template.name} isn't confined, so changing anything but its input",
                 "pass the values in the input",
             )
         return self.body.override(template)

@@ -17,7 +17,7 @@ def check_not_of_host(view: View, key: str) -> None:
     """Raise Forbidden if a definition or an app has jobs that aren't confined."""
     if is_of_host(view, key):
         raise needs_host(
-            f"the {keys.kind(key)} {keys.last(key)} isn't isolated, so changing it",
+            f"the {keys.kind(key)} {keys.last(key)} isn't confined, so changing it",
             "save your own work under another name",
         )
 

@@ -32,7 +32,7 @@ async def _check_job(call: Call[Any, Any], job_id: str, action: str) -> None:
     if entry is None:
         raise NotFound(f"there is no job with the id {job_id[:64]!r}")
     if not entry.record.confined:
-        raise needs_host(f"job {job_id} was submitted with the scope host, so {action}")
+        raise needs_host(f"job {job_id} isn't confined, so {action}")
 
 
 async def _enters_job(call: Call[Any, Any]) -> None:
@@ -72,7 +72,7 @@ async def _changes_dataset(call: Call[Any, Any]) -> None:
     users = [*await referrers_of(view, keys.dataset(name)), *apps_with_dataset(view, name)]
     for key in filter(partial(is_of_host, view), users):
         raise needs_host(
-            f"the {keys.kind(key)} {keys.last(key)} isn't isolated, so changing its dataset {name}",
+            f"the {keys.kind(key)} {keys.last(key)} isn't confined, so changing its dataset {name}",
             "choose another name",
         )
 
