@@ -27,7 +27,11 @@ def keep_job(view: View, job_id: str, until_ms: int, now_ms: int) -> Txn:
     else:
         raise Conflict(f"job {job_id} has moved to the history, and has no artifacts to keep")
     tasks += sum(view.count(keys.steps_of(each)) for each in runs_of(view, job_id))
-    others = [entry.record for key, entry in view.scan(keys.KEEPS) if key != keys.keep(job_id)]
+    others = [
+        entry.record
+        for key, entry in view.scan(keys.KEEPS)
+        if key != keys.keep(job_id) and not _is_deleted(view, keys.last(key))
+    ]
     remedy = "Stop keeping another job with `jobctl job keep JOB --undo`, or delete that job."
     if len(others) >= limits.KEEPS:
         raise Conflict(f"the cluster already keeps {limits.KEEPS} jobs (KEEPS)", remedy=remedy)
@@ -48,7 +52,7 @@ def keep_ends_ms(view: View, job_id: str) -> int | None:
     """Return when a promise has to be removed, which is at once if its job has been deleted."""
     if (entry := view.get(keys.keep(job_id))) is None:
         return None
-    if view.get(keys.job(job_id)) is None and next(records_of(view, job_id), None) is None:
+    if _is_deleted(view, job_id):
         return 0
     return entry.record.until_ms if entry.record.until_ms < FOREVER_MS else None
 
@@ -57,6 +61,10 @@ def kept_records(view: View) -> set[str]:
     """Return the keys of the kept jobs, and of the runs that they are part of."""
     jobs = [keys.last(key) for key, _ in view.scan(keys.KEEPS)]
     return {*map(keys.job, jobs), *(keys.run(run) for job in jobs for run in runs_of(view, job))}
+
+
+def _is_deleted(view: View, job_id: str) -> bool:
+    return view.get(keys.job(job_id)) is None and next(records_of(view, job_id), None) is None
 
 
 def _change(view: View, job_id: str, keep: Keep | None, now_ms: int, *checks: Check) -> Txn:

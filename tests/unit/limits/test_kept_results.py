@@ -23,7 +23,7 @@ from actors.model.codec import SCHEMA, decode, encode
 from actors.model.level import Level
 from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
-from tests.integration.node_process import Refused
+from tests.integration.node_process import Refused, until
 from tests.unit.limits.kept import DAY_S, HOUR_S, ran
 from tests.unit.limits.kept_files import deletions, keep, left, send
 from tests.unit.limits.node import STEP
@@ -338,7 +338,7 @@ def test_the_kept_jobs_are_bounded(node) -> None:
     with reach("KEEPS", lambda n: keep(node, jobs[n])).remedy("delete that job"):
         node.pass_time(60)
         node.call("DELETE", f"/jobs/{jobs[0]}?even_if_kept=true")
-        node.pass_time(60)
+    until(lambda: node.pass_time(60) or node.stored("keep") == jobs[1:])
 
 
 # -- one order for sent files, cheap artifacts and costly results
