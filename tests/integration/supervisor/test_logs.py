@@ -73,11 +73,14 @@ def test_a_burst_loses_nothing(tmp_path: Path) -> None:
         began = time.monotonic()
         end = await node.run(python(BURST))
         took = time.monotonic() - began
-        assert end.log_seq == 420_000
+        records = records_of(tmp_path)
+        assert end.log_seq == len(records)
+        # If the job has to wait for a core in the middle of a line, that line arrives in pieces.
+        assert sum(not record.flags & PARTIAL for record in records) == 420_000
         digest = hashlib.sha256()
         for i in range(420_000):
             digest.update(b"%07d " % i + b"x" * 90 + b"\n")
-        text = text_of(tmp_path)
+        text = b"".join(record.data for record in records)
         assert hashlib.sha256(text).digest() == digest.digest()
         assert len(text) / took > 5e6, f"{len(text) / took / 1e6:.0f} MB/s"
 

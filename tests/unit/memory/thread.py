@@ -35,6 +35,7 @@ class NodeThread:
     def close(self) -> None:
         self.wait(self.node.host.shutdown())
         self.wait(_cancel_other_tasks())
+        self.node.files.threads.close()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()

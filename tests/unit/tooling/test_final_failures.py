@@ -23,6 +23,8 @@ def test_the_exit_code_says_whether_a_failure_is_final(tmp_path, folder, line, c
     test.parent.mkdir(parents=True)
     test.write_text(f"from tests.sim.violation import need\ndef test_it(): {line}")
     plugins = ["--disable-plugin-autoload", "-p", "xdist", "-p", "tests.support.final_failures"]
-    command = [sys.executable, "-m", "pytest", *plugins, "-n1", f"--rootdir={tmp_path}", test]
+    # Without a folder of its own, pytest would delete the files of all earlier runs.
+    places = [f"--rootdir={tmp_path}", f"--basetemp={tmp_path}/tmp"]
+    command = [sys.executable, "-m", "pytest", *plugins, "-n1", *places, test]
     ran = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert (ran.returncode, "1 failed" in ran.stdout) == (code, True), ran.stdout
