@@ -31,8 +31,3 @@ def covering(cases, goals_of=pairs_of):
 def crossed(cases):
     """Return costly cases with every value for CI, and with every pair for the stage `seeds`."""
     return covering(cases, pairs_of if chosen_seeds() else values_of)
-
-
-def sampled(cases):
-    """Return every third of some costly and similar cases for CI, and all for the stage `seeds`."""
-    return list(cases)[:: 1 if chosen_seeds() else 3]

@@ -19,7 +19,6 @@ from jobd.client import Client
 from jobd.files.projects.locked_packages import locked_packages
 from tests.integration.python.conftest import write_wheel
 from tests.integration.python.lock_shapes import SHAPES, Shape, write_indexes
-from tests.support.crossing import sampled
 from tests.support.jobctl import MODULE
 from tests.support.package_indexes import serving_indexes
 
@@ -82,7 +81,8 @@ def project(node, tmp_path, monkeypatch):
         yield Project(tmp_path / "app", root, url, node)
 
 
-@pytest.mark.parametrize("name", sampled(SHAPES))
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", SHAPES)
 def test_a_job_has_the_packages_of_uv_sync(project, name, caplog):
     project.lock(shape := SHAPES[name])
     choices = [

@@ -10,7 +10,6 @@ import pytest
 
 from tests.integration.gpu.downloads import REACH
 from tests.integration.python.jobs import output_of
-from tests.support.crossing import sampled
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -68,9 +67,8 @@ def _call(node, code, preload="", **variables):
     return output_of(node, code, dependencies=_DEPENDENCIES, environment=environment)
 
 
-@pytest.mark.parametrize(
-    ("imports", "same", "own"), sampled(_PROGRAMS), ids=[row[0] for row in sampled(_PROGRAMS)]
-)
+@pytest.mark.sampled
+@pytest.mark.parametrize(("imports", "same", "own"), _PROGRAMS, ids=[row[0] for row in _PROGRAMS])
 def test_a_package_gives_the_results_of_a_new_interpreter(node, imports, same, own):
     code = f"import {imports}\ndef double(n): return 2 * n\ndef run(): return ({same}), {own}"
     results = [_call(node, code, preload) for preload in ("none", "", "")]

@@ -6,7 +6,6 @@ import pytest
 
 from tests.integration.python.project_kinds import KINDS, write_all_indexes
 from tests.integration.python.uv_project import UvProject
-from tests.support.crossing import sampled
 from tests.support.package_indexes import serving_indexes
 
 pytestmark = pytest.mark.shares_node
@@ -38,7 +37,8 @@ def _in_shell(project, kind):
     return packages
 
 
-@pytest.mark.parametrize("name", sampled(KINDS))
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", KINDS)
 def test_a_command_has_the_packages_of_a_shell(project, name):
     expected = _in_shell(project, KINDS[name])
     assert project.in_job(**KINDS[name].keys) == expected, project.log

@@ -1,6 +1,7 @@
 """A parallel stage imports each file once, and loses neither a test nor a failure."""
 
 import os
+import re
 import subprocess
 import sys
 
@@ -78,6 +79,22 @@ def test_a_test_of_the_whole_system_is_slow_unless_it_has_the_mark_quick(tmp_pat
     assert "test_story PASSED" in output and "1 passed" in output
     _, output, imported = stage(tmp_path, modules, "-v", "-m", "slow")
     assert output.count("test_passes PASSED") == 3 and imported.count("test_cheap") == 1
+
+
+def test_the_slow_tests_are_divided_between_ci_and_the_stage_thorough(tmp_path):
+    cases = "@pytest.mark.parametrize('n', range(5))\ndef test_case(n): pass\n"
+    modules = {
+        "tests/integration/test_sampled.py": "pytestmark = pytest.mark.sampled\n" + PASSES + cases,
+        "tests/integration/test_thorough.py": "@pytest.mark.thorough\ndef test_long(): pass\n",
+        "tests/unit/test_cheap.py": "@pytest.mark.sampled\n" + cases,
+    }
+
+    def passed(marks):
+        return re.findall(r"::test_(\S+) PASSED", stage(tmp_path, modules, "-v", "-m", marks)[1])
+
+    assert passed("not slow") == [f"case[{n}]" for n in range(5)]
+    assert passed("slow and not thorough") == ["passes", "case[0]", "case[3]"]
+    assert passed("slow and thorough") == ["case[1]", "case[2]", "case[4]", "long"]
 
 
 def test_a_slow_test_that_the_slow_stage_would_overlook_is_an_error(tmp_path):
