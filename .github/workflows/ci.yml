@@ -60,7 +60,6 @@ jobs:
         run: |
           sudo env "PATH=$PATH" bash -ec "
             source .ci/requirements
-            scripts/setup schemathesis
             scripts/test $STAGE"
         env:
           STAGE: ${{ matrix.stage }}

@@ -3,8 +3,12 @@
 import os
 from contextlib import suppress
 
+import pytest
+
 from tests.cluster.cluster import TIMEOUT_S, Cluster
 from tests.integration.node_process import Refused, until
+
+pytestmark = pytest.mark.thorough
 
 
 def test_a_job_that_only_the_absent_node_can_run_waits_for_it(tmp_path):

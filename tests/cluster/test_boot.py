@@ -5,7 +5,11 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+import pytest
+
 from tests.cluster.cluster import TIMEOUT_S, running
+
+pytestmark = pytest.mark.thorough
 
 
 def test_a_node_without_a_token_mints_it_once_there_is_a_majority(tmp_path: Path) -> None:

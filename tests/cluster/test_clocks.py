@@ -54,6 +54,7 @@ def fires(node: ClusterNode) -> list[tuple[float, float]]:
     ]
 
 
+@pytest.mark.thorough
 def test_a_wrong_clock_does_no_harm(cluster: Cluster, tmp_path: Path) -> None:
     cluster.start()
     wrong, well, sleepy = cluster.nodes

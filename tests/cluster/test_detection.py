@@ -8,9 +8,13 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.cluster.cluster import TIMEOUT_S, Cluster, ClusterNode, running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
+
+pytestmark = pytest.mark.thorough
 
 _BUSY_S = 3.0  # what a machine that does much else may take longer
 

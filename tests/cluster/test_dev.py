@@ -91,6 +91,7 @@ def alive(pids: list[int]) -> list[int]:
     return [pid for pid in pids if Path(f"/proc/{pid}").exists()]
 
 
+@pytest.mark.thorough
 def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(dev: Dev) -> None:
     assert re.search(r"^3 nodes are ready after [\d.]+ s$", dev.said, re.MULTILINE), dev.said
     assert len(re.findall(r"^node\d +http://127.0.0.1:\d+ ", dev.said, re.MULTILINE)) == 3
@@ -136,6 +137,7 @@ def test_a_cluster_from_one_command_goes_on_without_a_node_and_leaves_nothing(de
     assert list(dev.directory.iterdir()) == []
 
 
+@pytest.mark.thorough
 def test_it_ends_at_once_while_it_submits_the_demo(tmp_path: Path) -> None:
     dev = Dev(tmp_path)
     try:
@@ -145,6 +147,7 @@ def test_it_ends_at_once_while_it_submits_the_demo(tmp_path: Path) -> None:
         dev.end()
 
 
+@pytest.mark.thorough
 def test_a_cancel_that_is_under_way_when_the_nodes_stop_is_no_error(dev: Dev) -> None:
     dev.jobctl("job", "create", "left", "--", "sleep", "1000", code=0)
     until(lambda: "left" in dev.jobctl("job", "list", "--state", "running", code=0).both)

@@ -40,6 +40,7 @@ def test_three_nodes_go_on_while_one_is_broken_in_any_way(tmp_path: Path) -> Non
         check_all(cluster, trace, ledger)
 
 
+@pytest.mark.thorough
 def test_five_nodes_go_on_without_two(tmp_path: Path) -> None:
     trace, ledger = Trace(), tmp_path / "ledger"
     with running(places(tmp_path, 5), "--slots", "1", network=Direct()) as cluster:

@@ -6,11 +6,15 @@ from contextlib import ExitStack
 from itertools import islice
 from pathlib import Path
 
+import pytest
+
 from jobd.client import Client, Consumer
 from tests.cluster.cluster import running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
 from tests.support.progress import Progress
+
+pytestmark = pytest.mark.thorough
 
 
 def test_a_member_continues_at_another_node_without_a_rebalance(tmp_path: Path) -> None:

@@ -1,10 +1,14 @@
 """With real nodes: one commit ends a step on one node, and starts the next step on another."""
 
+import pytest
+
 from actors.model.codec import SCHEMA
 from tests.bench.bench_chain import chain_of
 from tests.cluster.cluster import DEFAULTS, running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
+
+pytestmark = pytest.mark.thorough
 
 STEPS = 9
 APPEND = {

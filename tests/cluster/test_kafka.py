@@ -83,6 +83,7 @@ def start(python, cluster, progress, tmp_path):
         yield start
 
 
+@pytest.mark.thorough
 def test_a_consumer_gets_its_offset_elsewhere_when_its_node_is_cut_off(cluster, start, progress):
     with progress.reporting():
         go_on([start("a", "produce", "a")])

@@ -116,6 +116,7 @@ def test_a_workspace_waits_through_a_drain_and_moves_when_asked(home, tmp_path):
     assert not any(any(node.data.glob("work/workspace-*")) for node in (home.pc, home.rented))
 
 
+@pytest.mark.thorough
 def test_an_evacuation_says_that_the_new_node_cannot_run_a_workspaces_jobs(home, tmp_path):
     jobctl = Jobctl(home.cloud.data, tmp_path)
     home.tell("rented", "uncordon")
@@ -128,6 +129,7 @@ def test_an_evacuation_says_that_the_new_node_cannot_run_a_workspaces_jobs(home,
     jobctl("workspace", "delete", ".", "--all", code=0)
 
 
+@pytest.mark.thorough
 def test_a_queued_run_fails_if_the_first_run_has_chosen_a_node_where_it_never_fits(home, tmp_path):
     run = partial(Jobctl(home.cloud.data, tmp_path), "run", "-d", "--workspace", ".", code=0)
     for name in ("pc", "rented"):
@@ -145,6 +147,7 @@ def test_a_queued_run_fails_if_the_first_run_has_chosen_a_node_where_it_never_fi
     Jobctl(home.cloud.data, tmp_path)("workspace", "delete", ".", "--all", code=0)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("restarts", [False, True])
 def test_a_given_up_run_exits_before_the_next_run_enters_its_workspace(home, tmp_path, restarts):
     run = partial(Jobctl(home.cloud.data, tmp_path), "run", "-d", "--workspace", ".", code=0)
@@ -205,6 +208,7 @@ def test_no_path_is_deleted_under_a_given_up_run_that_is_still_saving(home, tmp_
     jobctl("workspace", "delete", ".", "--all", code=0)
 
 
+@pytest.mark.thorough
 def test_a_move_shows_its_progress(home):
     save = "head -c 256M /dev/urandom > m; echo saved; sleep 600"
     job = home.start_on_rented(f"cd $JOBD_CHECKPOINT; rm m && exit; {save}", checkpoint={})
@@ -213,6 +217,7 @@ def test_a_move_shows_its_progress(home):
     assert home.cloud.ended(job)["state"] == "succeeded"
 
 
+@pytest.mark.thorough
 def test_state_that_cannot_move_stays_and_the_job_says_why(home):
     script = "cd $JOBD_CHECKPOINT; rm huge && exit; truncate -s 300G huge; echo saved; sleep 600"
     job = home.start_on_rented(script, checkpoint={"wait": "1s"})
@@ -223,6 +228,7 @@ def test_state_that_cannot_move_stays_and_the_job_says_why(home):
     assert home.cloud.ended(job)["state"] == "succeeded"
 
 
+@pytest.mark.thorough
 def test_a_move_outlasts_a_hold_and_a_crash(home):
     script = "cd $JOBD_CHECKPOINT; test -e step && exit; touch step; echo saved; false"
     home.cloud.ended(old := home.start_on_rented(script, checkpoint={}))
@@ -374,6 +380,7 @@ def test_an_evacuation_takes_the_state_that_a_job_has_continued_without(home):
     home.cloud.call("DELETE", f"/jobs/{job}")
 
 
+@pytest.mark.thorough
 def test_an_evacuated_machine_can_be_returned(home):
     script = """test -e $JOBD_CHECKPOINT/step && exit; touch $JOBD_CHECKPOINT/step
     seq 900000 > model; echo forgotten > notes; echo saved"""

@@ -44,6 +44,7 @@ def test_models_outlast_their_week_a_drain_a_longer_age_and_their_pc(tmp_path):
         check_that_all_stay_on("newpc")
 
 
+@pytest.mark.thorough
 def test_the_last_good_backup_outlasts_two_weeks_and_a_low_disk(tmp_path):
     with home_with(tmp_path, cloud=200) as home:
         home.install("cloud")
@@ -73,6 +74,7 @@ def test_the_last_good_backup_outlasts_two_weeks_and_a_low_disk(tmp_path):
         assert home.has_models([newest], MODEL_BYTES) and not home.needs_attention("deleted on")
 
 
+@pytest.mark.thorough
 def test_a_disk_full_of_overdue_results_takes_new_work_and_reports_what_went(tmp_path, monkeypatch):
     monkeypatch.setenv("JOBD_CFG_HOOKS__ALLOWED_NETWORKS", "127.0.0.1/32")
     with home_with(tmp_path, cloud=200) as home, receiving() as phone:

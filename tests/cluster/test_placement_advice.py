@@ -67,6 +67,7 @@ def test_flags(jobctl):
     check_advice(lambda advice: jobctl(*create, *advice.split(), "ls /srv", code=0).err)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", SPECS)
 def test_yaml(jobctl, tmp_path, name):
     def save(advice):
@@ -78,6 +79,7 @@ def test_yaml(jobctl, tmp_path, name):
     check_advice(save)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_python(environment, tmp_path, name):
     def save(advice):
@@ -93,6 +95,7 @@ def test_python(environment, tmp_path, name):
     check_advice(save)
 
 
+@pytest.mark.thorough
 def test_javascript(jobctl, tmp_path):
     def save(advice):
         options = f"name: 'script', function: 'tick', cron: {CRON}, {advice}"

@@ -172,6 +172,7 @@ def test_five_kinds_of_actors_send_and_receive_for_ordinary_work(n1, taps):
         assert counts["sent", kind, sent] and counts["received", kind, received], (kind, counts)
 
 
+@pytest.mark.thorough
 def test_the_gpu_actor_reports_to_another_node(n1, taps):
     before = taps.messages()
     with running_job(n1, name="train", resources={"gpu": 1}) as job_id:
@@ -234,6 +235,7 @@ def test_why_names_the_phases_that_only_the_slot_knows(cluster, n1, taps, tmp_pa
     actor(n1, "slot/0?node=n2", lambda report: (report["phase"], report["job"]) == ("free", None))
 
 
+@pytest.mark.thorough
 def test_without_a_majority_the_slot_and_the_replica_say_what_they_wait_for(cluster, n1, tmp_path):
     gate = tmp_path / "gate"
     job_id = n1.submit(shell=f"until [ -e {gate} ]; do sleep 0.05; done", placement={"node": "n1"})
@@ -251,6 +253,7 @@ def test_without_a_majority_the_slot_and_the_replica_say_what_they_wait_for(clus
     actor(n1, "replica?node=n2", lambda r: r["executed"] > report["executed"] and not r["pending"])
 
 
+@pytest.mark.thorough
 def test_a_run_whose_actor_has_stopped_still_reports(cluster, n1):
     run_id = waiting_run(n1, "approval", timeout="1h")
     owner = actor(n1, f"run/{short_id(run_id)}", lambda report: report["steps"])
@@ -276,6 +279,7 @@ def test_a_request_starts_no_actor_for_an_unknown_id(n1):
             assert not n1.call("GET", f"/actors?prefix=/{path}&node={name}")["items"]
 
 
+@pytest.mark.thorough
 def test_the_owner_of_a_partition_knows_how_far_a_follower_lags(cluster, n1):
     n1.call("PUT", "/streams/orders", {"partitions": 1})
     produce(n1, "orders", "one")
@@ -298,6 +302,7 @@ def test_the_owner_of_a_partition_knows_how_far_a_follower_lags(cluster, n1):
     assert f"{slow.name}=1" in shown and f"{owner.name}=3" in shown
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("REPORT_WAIT_S")
 def test_a_stuck_actor_is_named_within_a_second(cluster, n1, taps):
     with existing(taps.stuck_gpus):
@@ -311,6 +316,7 @@ def test_a_stuck_actor_is_named_within_a_second(cluster, n1, taps):
     assert (other["report"], other["stuck"], other["address"]) == (None, False, "/log")
 
 
+@pytest.mark.thorough
 def test_the_actors_of_a_frozen_node_are_named_within_a_second(cluster, n1):
     with running_job(n1, placement={"node": "n2"}) as job_id:
         actor(n1, "slot/0?node=n2", lambda report: report["phase"] == "running")

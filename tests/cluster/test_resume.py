@@ -3,9 +3,13 @@
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
+import pytest
+
 from tests.cluster.cluster import running
 from tests.cluster.network import Direct
 from tests.integration.node_process import Refused, until
+
+pytestmark = pytest.mark.thorough
 
 
 def test_one_of_two_resumes_wins_and_waits_for_the_node_of_the_checkpoint(tmp_path):

@@ -8,9 +8,13 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.cluster.cluster import ClusterNode, running
 from tests.cluster.network import Direct
 from tests.integration.node_process import until
+
+pytestmark = pytest.mark.thorough
 
 _NAMES = tuple(f"s{number}" for number in range(4))
 

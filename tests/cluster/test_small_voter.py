@@ -53,6 +53,7 @@ def test_the_pc_keeps_its_models_and_their_copies_block_no_upload(home):
         assert len(download(home.cloud, model)) > MODEL_BYTES
 
 
+@pytest.mark.thorough
 def test_old_recordings_make_room_for_new_ones_and_a_refusal_needs_attention(home):
     def transcribe(number):
         return home.send(SHARE_BYTES * 22 // 100, "--resumable", "--name", f"talk-{number}")

@@ -47,6 +47,7 @@ def test_producers_and_jobs_go_on_whatever_happens_to_an_owner(tmp_path: Path) -
         consumer.check(door)
 
 
+@pytest.mark.thorough
 def test_copies_move_to_voters_that_join_and_from_one_that_is_removed(tmp_path: Path) -> None:
     cluster = Three(tmp_path)
     first = cluster.make(1, forms=False)

@@ -15,6 +15,8 @@ from tests.cluster.next_version import NAME, next_version
 from tests.cluster.trace import Trace
 from tests.integration.node_process import Refused, until
 
+pytestmark = pytest.mark.thorough
+
 _DATA_DIRECTORY = 73  # sysexits.h: can't create
 
 

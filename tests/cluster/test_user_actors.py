@@ -187,6 +187,7 @@ def test_the_death_of_an_actor_s_process_ends_its_calls_and_frees_its_name(clust
         actors.get_actor("mortal")
 
 
+@pytest.mark.thorough
 def test_a_frozen_node_delays_a_search_only_briefly(cluster):
     cluster.nodes[2].freeze()
     try:
@@ -200,6 +201,7 @@ def test_a_frozen_node_delays_a_search_only_briefly(cluster):
     until(lambda: not error_of(lambda: actors.get_actor("third").pid.remote()))
 
 
+@pytest.mark.thorough
 def test_a_handle_and_a_name_outlast_a_restart_of_the_actor_s_node(cluster):
     third = actors.get_actor("third")
     before = third.add.remote(0).get()

@@ -138,6 +138,7 @@ def test_the_items_of_a_map_use_all_nodes(backups):
     assert len({job["node"] for job in node.call("GET", f"/jobs?run={run}")["items"]}) == 2
 
 
+@pytest.mark.thorough
 def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
     jobctl(backups, "node", "cordon", "n1")
     jobctl(backups, "start", "www")
@@ -148,6 +149,7 @@ def test_a_backup_waits_for_its_node_until_any_node_is_allowed(backups):
     jobctl(backups, "node", "uncordon", "n1")
 
 
+@pytest.mark.thorough
 def test_a_command_stays_on_its_lone_node_and_saving_chooses_a_node_of_this_machine(tmp_path):
     with running([tmp_path / "n1"], "--slots=2") as cluster:
         certbot = Certbot(cluster.nodes[0])
@@ -162,6 +164,7 @@ def test_a_command_stays_on_its_lone_node_and_saving_chooses_a_node_of_this_mach
             assert job["node"] == pc.call("GET", "/status")["node"]
 
 
+@pytest.mark.thorough
 def test_a_drain_lets_a_job_finish_with_the_calls_that_it_awaits(tmp_path):
     with running([tmp_path / "n1"], "--slots=1") as cluster:
         node, project = cluster.nodes[0], tmp_path / "blog"
@@ -181,6 +184,7 @@ def test_a_drain_lets_a_job_finish_with_the_calls_that_it_awaits(tmp_path):
             assert node.call("GET", f"/jobs/{other}")["state"] == "pending"
 
 
+@pytest.mark.thorough
 def test_a_removal_names_the_work_that_waits_for_the_node_until_it_is_moved(tmp_path):
     with running([tmp_path / "n1"]) as cluster:
         node, create = cluster.nodes[0], ("job", "create", "www", "--every", "24h")
@@ -199,6 +203,7 @@ def test_a_removal_names_the_work_that_waits_for_the_node_until_it_is_moved(tmp_
         assert told not in jobctl("status").text
 
 
+@pytest.mark.thorough
 def test_a_laptop_is_asked_which_node_a_path_means(tmp_path):
     with running([tmp_path / "n1"]) as cluster, cluster.worker("pc"):
         (tmp_path / "a.yaml").write_text("{name: www, shell: du /srv, trigger: manual}")
@@ -215,6 +220,7 @@ def test_a_laptop_is_asked_which_node_a_path_means(tmp_path):
         assert "www runs only on node pc" in screen
 
 
+@pytest.mark.thorough
 def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_spread(tmp_path):
     with running([tmp_path / "n1"], "--slots=2") as cluster:
         archive = Archive(cluster.nodes[0], tmp_path)
@@ -225,6 +231,7 @@ def test_a_consumer_that_names_its_machine_stays_on_one_node_unless_it_may_sprea
             assert spreading.feed() == {"n1", "pc"}
 
 
+@pytest.mark.thorough
 def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them(tmp_path):
     with running([tmp_path / "n1"], "--slots=2") as cluster:
         node, project = cluster.nodes[0], tmp_path / "blog"
@@ -259,6 +266,7 @@ def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them
             assert "blog runs on any node" in jobctl("app", "rollback", "blog", code=0).err
 
 
+@pytest.mark.thorough
 def test_the_children_of_saved_jobs_stay_on_their_lone_node_until_those_jobs_spread(tmp_path):
     with running([tmp_path / "n1"], "--slots=2") as cluster:
         node, project = cluster.nodes[0], tmp_path / "report"

@@ -27,6 +27,7 @@ def _project(home, name):
     return run
 
 
+@pytest.mark.thorough
 def test_an_evacuation_names_the_new_node_and_leaves_what_exceeds_its_share(tmp_path):
     with home_with(tmp_path, cloud=300, pc=500) as home:
         home.install("cloud")

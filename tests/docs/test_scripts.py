@@ -101,7 +101,7 @@ def test_ci_gives_every_stage_the_share_that_docs_name() -> None:
     rows = re.findall(r"^\| (\w+) \| ([\d.]+) min \|", page, re.MULTILINE)
     assert shares == {name: int(float(minutes) * 60) for name, minutes in rows}
     stages = listed_in_test_script(r"^stages=\((.+)\)$")
-    assert shares.keys() == {"install", "static", "tools", *stages}
+    assert shares.keys() == {"install", "static", *stages}
     assert shares.pop("static") <= shares["quick"]
     assert shares.pop("sim") <= shares["slow"] + shares["upgrade"] + shares["ui"]
     assert shares.pop("python") + shares.pop("lowest") <= shares["upgrade"]

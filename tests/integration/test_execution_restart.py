@@ -25,6 +25,8 @@ from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring.node import Node
 
+pytestmark = pytest.mark.sampled
+
 
 async def started(directory: NodeDirectory) -> Node:
     node = Node(Config(), directory)

@@ -87,6 +87,7 @@ class TestJobs(scenarios.Jobs):
 
         assert until(task)["required_resources"] == {"GPU": 2, "CPU": 2, "memory": 2**26}
 
+    @pytest.mark.thorough
     def test_the_autoscaler_sees_the_demand(self, node, ray):
         job = node.run("true", resources={"gpu": 8})
         until(lambda: "no Ray node has 1 CPU and 8 GPUs" in node.why(job))
@@ -103,6 +104,7 @@ class TestJobs(scenarios.Jobs):
         assert node.written(good) == b"squaring 4\n"
         assert node.ended(bad)["detail"] == "ZeroDivisionError: division by zero"
 
+    @pytest.mark.thorough
     def test_uv_installs_dependencies_on_the_worker(self, node, ray):
         about = "Metadata-Version: 2.1\nName: tiny\nVersion: 1\n"
         with zipfile.ZipFile(ray.shared / "tiny-1-py3-none-any.whl", "w") as wheel:
@@ -129,6 +131,7 @@ class TestJobs(scenarios.Jobs):
             == b"42\n"
         )
 
+    @pytest.mark.thorough
     def test_a_worker_keeps_a_dataset_until_a_job_changes_it(self, node, tmp_path):
         (tmp_path / "part").mkdir()
         (tmp_path / "part/a").write_text("one\n")
@@ -183,12 +186,14 @@ class TestApps:
         assert on(ray_app.pair).submit(point).result(240) == (2_000_000, point)
         assert [Path(call.result(240)).stat().st_size for call in calls] == sizes
 
+    @pytest.mark.thorough
     def test_a_durable_parent_stays_on_a_node(self, node, on):
         call = on(ray_app.parent).submit()
         assert call.result(240) == 2
         child, parent = node.call("GET", "/jobs?limit=2")["items"]
         assert (parent["id"], parent["pool"], child["pool"]) == (call.id, None, POOL)
 
+    @pytest.mark.thorough
     def test_a_child_job_is_refused_in_plain_words(self, on):
         for failure in on(ray_app.caller).map([False, True], return_exceptions=True):
             assert "a job in a pool can't submit jobs" in str(failure)
@@ -205,6 +210,7 @@ class TestFaults(scenarios.Faults):
         node.put_secret("ray", ray.secrets()["ray"])
         succeeded(node, job)
 
+    @pytest.mark.thorough
     def test_a_job_whose_first_save_is_lost_has_no_checkpoint(self, node, ray):
         script = f"echo saved >model; echo ready; {scenarios.FOREVER}"
         job = node.run(script, checkpoint={"folder": True}, node_lost="fail")
@@ -212,6 +218,7 @@ class TestFaults(scenarios.Faults):
         ray.vanish()
         assert (node.ended(job)["reason"], node.job(job)["has_saved"]) == ("node_lost", False)
 
+    @pytest.mark.thorough
     def test_a_new_gateway_replaces_a_dead_one(self, node, ray):
         running = node.run(f"echo ready; {scenarios.FOREVER}", resources={"cpu": 3})
         node.await_line(running, b"ready")

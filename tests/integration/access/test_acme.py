@@ -89,6 +89,7 @@ def test_a_node_serves_both_certificates_and_a_failed_renewal_alerts(stack, jobc
     assert pebble.orders() == 2
 
 
+@pytest.mark.thorough
 def test_a_certificate_is_renewed_and_is_not_served_after_its_expiry(stack, tmp_path, monkeypatch):
     listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
     pebble = stack.enter_context(
@@ -132,6 +133,7 @@ def test_a_certificate_is_renewed_and_is_not_served_after_its_expiry(stack, tmp_
     asyncio.run(story())
 
 
+@pytest.mark.thorough
 def test_a_rate_limit_is_obeyed(tmp_path):
     with receiving() as authority:  # Pebble has no rate limits
         authority.answer = lambda _: (429, {"Retry-After": "90000"})
@@ -141,6 +143,7 @@ def test_a_rate_limit_is_obeyed(tmp_path):
     assert renewal.begun(0).ended(failure, 0).hurried().retry_s == 90000
 
 
+@pytest.mark.thorough
 @pytest.mark.limits(ACME_ORDER_S=0.3)
 def test_an_order_at_a_silent_authority_ends(tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as silent:

@@ -38,6 +38,7 @@ def test_calls_use_no_default_port():
         jobd.get_server("nowhere").add(1)
 
 
+@pytest.mark.thorough
 def test_calls_do_not_ignore_an_address(cloud, jobctl, monkeypatch):
     jobctl("login", invite_of(cloud), code=0)
     monkeypatch.setenv("JOBD_ADDRESS", "elsewhere.invalid:7800")
@@ -57,6 +58,7 @@ def test_a_class_is_deployed_only_to_the_cluster_of_its_calls(cloud, jobctl, tmp
         assert not local.call("GET", "/triggers")["items"]
 
 
+@pytest.mark.thorough
 def test_a_handle_keeps_its_login_through_a_change_of_context_and_a_restart(cloud, jobctl):
     jobctl("login", invite_of(cloud), code=0)
     model = Model.deploy(name="steady", idempotent=True)

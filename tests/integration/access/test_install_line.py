@@ -104,6 +104,7 @@ def paste(tmp_path):
     return run
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
 def test_the_line_runs_the_archive_from_a_private_folder(invited, paste, shell):
     if shell != "bash":

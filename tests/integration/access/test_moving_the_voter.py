@@ -2,8 +2,12 @@
 
 from contextlib import ExitStack
 
+import pytest
+
 from tests.integration.access.conftest import invite_of, public_node, public_url
 from tests.integration.node_process import until
+
+pytestmark = pytest.mark.thorough
 
 
 def test_the_laptop_uses_the_new_voter_while_the_old_voter_is_off(tmp_path, jobctl):

@@ -29,11 +29,13 @@ def dataset(node, tmp_path_factory):
     assert not reader.type("jobctl dataset push words data").status
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_the_advice_works(reader, case):
     case.check(reader)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("way", ["--project .", "--workspace ."])
 def test_a_project_gets_a_package_from_the_file_that_is_named(reader, way):
     reader.write(FILES | {"requirements.txt": "pip\n"})

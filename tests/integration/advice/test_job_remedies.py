@@ -54,6 +54,7 @@ def warned(reader, line, code):
 # Commands
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("words", "new"), [("`args`", "cmd: echo\nargs: [one]"), ("`shell`", "shell: echo one")]
 )
@@ -62,6 +63,7 @@ def test_line_in_cmd(reader, follow, words, new):
     assert "one\n" in follow(RUN, editing(words, "cmd: echo one", new)).text
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "old", ["environment: {A: $HOME}\nshell: echo $A", "cmd: echo\nargs: [$HOME]"]
 )
@@ -71,6 +73,7 @@ def test_unexpanded_variable(reader, follow, old):
     assert re.search("^/", follow(RUN, step).text, re.MULTILINE)
 
 
+@pytest.mark.thorough
 def test_no_alerts(reader, follow, tmp_path):
     line, local = "jobctl run --notify -- true", {"JOBD_CFG_HOOKS__ALLOWED_NETWORKS": "127.0.0.1"}
     with receiving() as phone, running(tmp_path / "data", environment=local) as own:
@@ -91,6 +94,7 @@ def test_missing_output_folder(reader, follow):
     assert read(reader, "out/a/w") == "new\n"
 
 
+@pytest.mark.thorough
 def test_truncated_output(reader):
     if not shutil.which("jq"):
         pytest.skip("jq isn't installed")
@@ -99,6 +103,7 @@ def test_truncated_output(reader):
     assert re.sub(r"\s", "", done(reader, "jobctl job output listing 2>/dev/null")) == "[1,2]"
 
 
+@pytest.mark.thorough
 def test_make_may_skip_edits(reader, follow):
     reader.write({"Makefile": "m: f.py\n\tcp f.py m", "f.py": "1"})
     job = done(reader, "jobctl run -d --send . --get m -- cp f.py m 2>/dev/null").strip()
@@ -112,6 +117,7 @@ def test_make_may_skip_edits(reader, follow):
     follow(f"jobctl job download {job}", touch)
 
 
+@pytest.mark.thorough
 def test_started_over(reader, node, follow):
     def script(first):
         epochs = f"for n in $(seq {first} 15); do echo epoch $n/15 loss=0.5; echo $n >saved; done"
@@ -128,12 +134,14 @@ def test_started_over(reader, node, follow):
     follow(f"jobctl run --send . --get saved --timeout 30s {retry} -- sh a.sh", resume)
 
 
+@pytest.mark.thorough
 def test_unreadable_git_index(reader, follow):
     reader.write({".git": "gitdir: ../gone", "a": ""})
     line = "jobctl run --send . -- test -e a"
     follow(line, typing("`git status`", f"rm .git && git init -q && git status && {line}"))
 
 
+@pytest.mark.thorough
 def test_file_times_lost(reader):
     reader.write({"Makefile": "m: source\n\tcp source m", "m": "old"})
     reader.write({"source": "new"})
@@ -145,6 +153,7 @@ def test_file_times_lost(reader):
     assert read(reader, "m") == "new"
 
 
+@pytest.mark.thorough
 def test_stranded_artifacts(reader, follow):
     def download_and_resume(reader, screen):
         assert command(then="test -e out/1")(reader, screen).status == 0
@@ -157,6 +166,7 @@ def test_stranded_artifacts(reader, follow):
     done(reader, "test -e out/1 && test -e out/2")
 
 
+@pytest.mark.thorough
 def test_unsaved_interruptions(reader):
     def shown_after_interruptions(grace):
         line = f"jobctl run -d --send a.sh --resumable --set kill_grace={grace} -- sh a.sh"
@@ -175,6 +185,7 @@ def test_unsaved_interruptions(reader):
         assert "\n! " not in shown_after_interruptions("30s")
 
 
+@pytest.mark.thorough
 def test_cluster_unavailable(reader, caplog):
     with own_node(reader) as node:
         node.kill()
@@ -194,6 +205,7 @@ def test_empty_output(reader):
     reader.follow(PIPELINE, editing("$JOBD_OUTPUT", "true", "echo 1 >$JOBD_OUTPUT"))
 
 
+@pytest.mark.thorough
 def test_missing_value(reader, follow):
     step = "a: {cmd: 'true', if: inputs.n == 1}"
     inputs = "inputs: {properties: {n: {}}}"
@@ -201,6 +213,7 @@ def test_missing_value(reader, follow):
     follow(PIPELINE, editing("compare it with `null`", "if:", "if: inputs.n != null &&"))
 
 
+@pytest.mark.thorough
 def test_malformed_date(reader):
     day = "{format: date, default: '1.2.'}"
     inputs = f"inputs: {{properties: {{day: {day}}}}}"
@@ -222,6 +235,7 @@ def test_workspace_files_replaced(reader, follow):
     assert done(reader, "cat .jobd-replaced/*/config") == "job\n"
 
 
+@pytest.mark.thorough
 def test_workspace_files_missing(reader, follow):
     reader.write({"config": "mine"})
     done(reader, f"{IN_WORKSPACE} -- rm config")
@@ -244,11 +258,13 @@ def test_entry_not_called(reader, follow):
     assert "called\n" in follow(RUN, setting("function")).text
 
 
+@pytest.mark.thorough
 def test_entry_skipped(reader, follow):
     javascript(reader, f"{CALLED} if (false) main()")
     assert "called\n" in follow(RUN, setting("function")).text
 
 
+@pytest.mark.thorough
 def test_entry_runs_twice(reader, follow):
     javascript(reader, "export function main(ctx) { console.log('called') } setTimeout(main, 10)")
     reader.write({"job.yaml": "name: script\ntype: js\nmodule: a.js\nignore: [unclear_entry]\n"})
@@ -257,12 +273,14 @@ def test_entry_runs_twice(reader, follow):
     assert screen.text.count("called\n") == 1
 
 
+@pytest.mark.thorough
 def test_missing_entry(reader, follow):
     javascript(reader, "const unused = 1")
     step = writing("must export that function", {"a.js": f"export {CALLED}"})
     assert "called\n" in follow(RUN, step).text
 
 
+@pytest.mark.thorough
 def test_missing_function(reader, follow):
     javascript(reader, "export function start() { console.log('called') }")
     step = editing("name it in `function`", "input", "function: start\ninput")
@@ -271,6 +289,7 @@ def test_missing_function(reader, follow):
     assert "called\n" in done(reader, "jobctl start script --follow && jobctl delete script")
 
 
+@pytest.mark.thorough
 def test_extra_parameters(reader, follow):
     javascript(reader, "export function main(city, days) { console.log(city) }")
     step = writing("`ctx.input`", {"a.js": "export function main(ctx) { console.log(ctx.input) }"})
@@ -280,6 +299,7 @@ def test_extra_parameters(reader, follow):
 # Python
 
 
+@pytest.mark.thorough
 def test_only_src_sent(reader, follow):
     def run_as_command(reader, screen):
         return reader.type(screen.advice("jobctl").replace("SCRIPT", "src/a.py"))
@@ -307,6 +327,7 @@ def test_missing_program(reader, follow):
     assert "found\n" in done(reader, "jobctl start absent --follow")
 
 
+@pytest.mark.thorough
 def test_uv_settings_ignored(reader, follow):
     reader.write({"requirements.txt": "", "uv.toml": "index-strategy = 'unsafe-best-match'"})
     step = typing("unset that variable", "jobctl run --project . -- true")
@@ -324,6 +345,7 @@ def with_uv(reader, line):
 IN_PROJECT = "jobctl run --project . -- true"
 
 
+@pytest.mark.thorough
 def test_requirements_conflict(reader, node):
     for version in ("1.0", "2.0"):
         write_wheel(node.data.parent, "cv", code="", version=version)
@@ -333,12 +355,14 @@ def test_requirements_conflict(reader, node):
     assert "cv<2" in said and "cv==2.0" in said, said
 
 
+@pytest.mark.thorough
 def test_dependencies_skipped(reader):
     reader.write(dynamic_package("app", ["absent"]) | {"requirements.txt": "greeting"})
     advice = warned(reader, IN_PROJECT, "dependencies_skipped").advice("uv")
     assert "absent was not found" in with_uv(reader, advice).text
 
 
+@pytest.mark.thorough
 def test_project_not_built(reader):
     broken = {"./backend.py": "raise SystemExit('no compiler')", "requirements.txt": ""}
     reader.write(package("app", []) | broken)
@@ -346,6 +370,7 @@ def test_project_not_built(reader):
     assert "no compiler" in with_uv(reader, advice).text
 
 
+@pytest.mark.thorough
 def test_other_python_version(reader):
     local = {".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version_info = 3.99.0"}
     reader.write(local | {"requirements.txt": ""})
@@ -354,6 +379,7 @@ def test_other_python_version(reader):
     assert refused.status and not refused.warnings and "3.99" in refused.text, refused
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("step", ["delete it at the start", "use --project"])
 def test_moved_environment(reader, follow, step):
     create = "python3 -m venv --without-pip"
@@ -376,11 +402,13 @@ def deployed(reader, name, body="pass"):
     reader.write({"tasks.py": code, "requirements.txt": ""})
 
 
+@pytest.mark.thorough
 def test_missing_import(reader, follow):
     deployed(reader, "importer", "if time.time() < 0: import greeting")
     follow(DEPLOY, editing("`dependencies`", "job()", "job(dependencies=['greeting'])", "tasks.py"))
 
 
+@pytest.mark.thorough
 def test_other_app_name(reader, follow):
     deployed(reader, "staging")
     by_variable = read(reader, "tasks.py").replace("'staging'", "os.getenv('STAGE', 'live')")
@@ -389,6 +417,7 @@ def test_other_app_name(reader, follow):
     follow(f"STAGE=staging {DEPLOY}", editing("`environment`", "'live')", given, "tasks.py"))
 
 
+@pytest.mark.thorough
 def test_expiring_token(reader, node, follow):
     deployed(reader, "expiring")
     token = "jobctl token create deployer --scope admin --ttl 1d 2>/dev/null"
@@ -413,12 +442,14 @@ def functions(reader, body, options=""):
     )
 
 
+@pytest.mark.thorough
 def test_repeated_call(reader, follow):
     functions(reader, "return child() + child.submit().result()", "durable=True")
     step = editing("submit(...).result()", "child() +", "child.submit().result() +", "tasks.py")
     assert "14\n" in follow(CALL, step).text
 
 
+@pytest.mark.thorough
 def test_module_not_sent(reader, follow):
     functions(reader, "return helper.N", "files=['.']")
     tasks = "import helper\n" + read(reader, "tasks.py")

@@ -38,6 +38,7 @@ def port_of(url: str) -> str:
 # -- ports
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("flag", "key"), [("--http", "url"), ("--metrics", "metrics"), ("--cluster", "cluster")]
 )
@@ -56,6 +57,7 @@ def test_a_port_that_is_taken(node: NodeProcess, tmp_path: Path, flag: str, key:
         assert other.ended(other.submit(cmd="true"))["state"] == "succeeded"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("flag", "address", "cause"),
     [
@@ -88,6 +90,7 @@ def test_a_cluster_port_beyond_loopback(tmp_path: Path, host: str) -> None:
     )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("flag", ["--http", "--metrics", "--cluster"])
 def test_an_address_that_this_machine_may_yet_get(tmp_path: Path, flag: str) -> None:
     data = tmp_path / "data"
@@ -100,6 +103,7 @@ def test_an_address_that_this_machine_may_yet_get(tmp_path: Path, flag: str) -> 
     assert said.remedy == f"choose another address with {flag}"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("flag", ["--http", "--cluster"])
 def test_a_port_that_needs_root(top: Path, flag: str) -> None:
     if int(Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").read_text()) <= 443:
@@ -270,6 +274,7 @@ def test_a_directory_that_is_not_writable(data: Path, tmp_path: Path) -> None:
 # -- configurations
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("text", "cause", "remedy"),
     [
@@ -350,6 +355,7 @@ def test_a_configuration_that_cannot_be_read(tmp_path: Path) -> None:
         )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("name", "value", "cause"),
     [
@@ -370,6 +376,7 @@ def test_the_environment(tmp_path: Path, name: str, value: str, cause: str) -> N
     assert said.cause.startswith(cause)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("args", "cause", "remedy"),
     [

@@ -60,6 +60,7 @@ def test_mail_passes_a_backlog_that_waits_for_the_pc(home):
     assert len(workers) == 1
 
 
+@pytest.mark.thorough
 def test_a_wait_for_its_own_gpu_needs_attention_with_a_timeout_and_fails_without(home):
     def health():
         return home.voter.call("GET", "/apps/shop")["health"] or {}

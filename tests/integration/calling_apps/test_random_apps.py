@@ -15,6 +15,8 @@ from tests.integration.calling_apps.random_app import random_functions, source_o
 from tests.integration.node_process import until
 from tests.support.seeds import chosen_seeds
 
+pytestmark = pytest.mark.thorough
+
 INPUTS = ("1", "2", "3")  # enough calls to take every slot
 
 

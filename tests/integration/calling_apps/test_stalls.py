@@ -5,6 +5,8 @@ import pytest
 from tests.integration.calling_apps.home import one_node, two_nodes
 from tests.integration.node_process import until
 
+pytestmark = pytest.mark.sampled
+
 _SHOP = """\
 import asyncio, os, time, jobd
 app = jobd.App("shop", deployed=True)
@@ -123,18 +125,21 @@ def test_only_the_newest_wait_of_a_backlog_fails(home, tmp_path, function, remed
     assert "call the function directly" in failed["detail"] and remedy in failed["detail"]
 
 
+@pytest.mark.thorough
 def test_a_wait_for_a_call_that_fits_no_node_fails(home):
     home.deploy("hopeful", _HOPEFUL)
     failed = home.voter.ended(home.call("hopeful", "wait"))
     assert "can never start on any node (needs label no=node" in failed["detail"]
 
 
+@pytest.mark.thorough
 def test_two_shares_that_fit_on_one_card_get_no_warning(home):
     source = _SHOP.split("@app.job(concurrency")[0].replace('"shop"', '"speech"')
     (home.folder / "speech.py").write_text(source)
     assert "GPU worker" not in home.jobctl("app", "deploy", "speech", code=0).both
 
 
+@pytest.mark.thorough
 def test_only_one_wait_of_a_backlog_of_scripts_fails(home):
     key = {"concurrency": {"key": "mail", "max": 2}}
     code = """
@@ -155,6 +160,7 @@ def test_loops_that_ask_for_their_calls_lend_all_slots(home, tmp_path, function)
     assert list(map(home.result, calls)) == [1] * 4
 
 
+@pytest.mark.thorough
 def test_a_loop_that_keeps_the_room_of_its_call_fails_unless_it_does_other_work(home):
     assert home.result(home.call("shop", "train", is_busy=True)) == 1
     failed = home.voter.ended(home.call("shop", "train", is_busy=False))

@@ -195,6 +195,7 @@ def test_the_session_in_the_readme(client: Client, enter: Any, slow_disk: Path) 
     assert (client.wait(job).state, run.wait(60).state) == ("succeeded", "succeeded")
 
 
+@pytest.mark.thorough
 def test_addresses_and_commands_are_completed(client: Client, enter: Any) -> None:
     run = waiting_run(client)
     assert enter('actors["p\tsl\t].address') == "'/slot/0'"
@@ -289,6 +290,7 @@ def test_the_async_client_has_the_same_handles(cluster: Three, client: Client) -
     asyncio.run(use())
 
 
+@pytest.mark.thorough
 def test_commands_work_while_the_actors_node_is_frozen(
     cluster: Three, client: Client, enter: Any
 ) -> None:
@@ -309,6 +311,7 @@ def test_commands_work_while_the_actors_node_is_frozen(
     scheduler.uncordon()
 
 
+@pytest.mark.thorough
 def test_the_error_for_a_node_that_is_off_has_a_subject(cluster: Three, client: Client) -> None:
     cluster.nodes[3].stop()
     until(lambda: client.get_node("pc").state != "up")

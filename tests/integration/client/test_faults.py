@@ -29,6 +29,7 @@ def place_of(request):
     return cluster_of if request.param == "zeromq" else lambda node: node.url
 
 
+@pytest.mark.sampled
 def test_a_submission_is_neither_lost_nor_doubled(place_of, start: Start) -> None:
     node = start()
     submitted: list[str] = []
@@ -54,6 +55,7 @@ def test_a_submission_is_neither_lost_nor_doubled(place_of, start: Start) -> Non
     assert ids == set(submitted)
 
 
+@pytest.mark.thorough
 def test_a_log_is_followed_across_a_kill(place_of, start: Start) -> None:
     node = start()
     with Client(place_of(node), token=node.token, timeout_s=60) as client:
@@ -69,6 +71,7 @@ def test_a_log_is_followed_across_a_kill(place_of, start: Start) -> None:
         assert client.get_job(job).attempt == 1
 
 
+@pytest.mark.thorough
 def test_events_are_followed_across_a_kill(place_of, start: Start) -> None:
     node = start()
 
@@ -98,6 +101,7 @@ def test_events_are_followed_across_a_kill(place_of, start: Start) -> None:
     asyncio.run(follow())
 
 
+@pytest.mark.thorough
 def test_a_node_that_is_stopped_is_waited_for(place_of, start: Start) -> None:
     node = start()
     with Client(place_of(node), token=node.token, timeout_s=30) as client:
@@ -112,6 +116,7 @@ def test_a_node_that_is_stopped_is_waited_for(place_of, start: Start) -> None:
         assert waited == ["succeeded"]
 
 
+@pytest.mark.thorough
 def test_a_node_without_a_named_address_is_found_where_it_comes_back(
     start: Start, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -126,6 +131,7 @@ def test_a_node_without_a_named_address_is_found_where_it_comes_back(
         assert client.address != before
 
 
+@pytest.mark.sampled
 def test_the_next_address_takes_over(place_of, start: Start) -> None:
     first, second = (start(name, "--insecure-no-auth") for name in ("one", "two"))
     addresses = [place_of(first), place_of(second)]
@@ -138,6 +144,7 @@ def test_the_next_address_takes_over(place_of, start: Start) -> None:
         assert client.status().node == two  # what works is kept
 
 
+@pytest.mark.thorough
 def test_a_wedged_node_is_left(place_of, start: Start) -> None:
     first, second = (start(name, "--insecure-no-auth") for name in ("one", "two"))
     with Client([place_of(first), place_of(second)], token="", timeout_s=30) as client:
@@ -149,6 +156,7 @@ def test_a_wedged_node_is_left(place_of, start: Start) -> None:
             os.kill(first.pid, signal.SIGCONT)
 
 
+@pytest.mark.thorough
 def test_a_node_that_stays_away_is_an_error_in_time(place_of, start: Start) -> None:
     node = start()
     with Client(place_of(node), token=node.token, timeout_s=1) as client:
@@ -173,6 +181,7 @@ def test_a_revoked_token_ends_what_it_began(place_of, node: NodeProcess) -> None
             timer.join()
 
 
+@pytest.mark.sampled
 def test_threads(place_of, node: NodeProcess) -> None:
     done: list[int] = []
 
@@ -188,6 +197,7 @@ def test_threads(place_of, node: NodeProcess) -> None:
     assert len(done) == 1_600
 
 
+@pytest.mark.thorough
 def test_a_connection_that_was_idle_is_replaced(place_of, node: NodeProcess) -> None:
     with Client(place_of(node), token=node.token) as client:
         events = client.events("idle")
@@ -203,6 +213,7 @@ def test_a_connection_that_was_idle_is_replaced(place_of, node: NodeProcess) -> 
         assert client.status().node
 
 
+@pytest.mark.thorough
 def test_waits_outlast_the_default_timeout(place_of, start: Start, monkeypatch, tmp_path) -> None:
     monkeypatch.setattr("jobd.client.retry._TIMEOUT_S", 3.0)
     monkeypatch.setattr("jobd.client.flow._WAIT_S", 0.5)

@@ -11,6 +11,8 @@ import pytest
 from tests.integration.client.conftest import cluster_of
 from tests.integration.node_process import NodeProcess
 
+pytestmark = pytest.mark.sampled
+
 DEADLINE_S = 90
 PREAMBLE = """
 import asyncio, gc, logging, os, sys, threading, time

@@ -19,6 +19,7 @@ from tests.integration.client.prompt import PROMPT, REPL, Terminal, environment
 from tests.integration.node_process import NodeProcess
 
 
+@pytest.mark.thorough
 def test_a_pipe_that_is_read_no_further_is_no_error(node: NodeProcess, tmp_path: Path) -> None:
     reads, writes = os.pipe()
     os.close(reads)
@@ -64,6 +65,7 @@ Echo.options(name="second").remote()
 CALLER = "from jobd.client import Client; print(Client().get_actor('echo').say.remote(1).get())"
 
 
+@pytest.mark.thorough
 def test_a_named_actor_connects_the_prompt(node: NodeProcess, tmp_path: Path) -> None:
     call = f"import subprocess; done = subprocess.run({[sys.executable, '-c', CALLER]})"
     code, out, err = run(node, tmp_path, NAMED_ACTORS + call)
@@ -104,6 +106,7 @@ watch(status().name.upper, 0.01, 2)
     assert out.endswith("\n'VM'\n")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("program", "says"),
     [
@@ -120,10 +123,12 @@ def test_a_program_that_fails(node: NodeProcess, tmp_path: Path, program: str, s
     assert "jobd/repl" not in err
 
 
+@pytest.mark.thorough
 def test_its_exit_code_is_the_program_s(node: NodeProcess, tmp_path: Path) -> None:
     assert run(node, tmp_path, "raise SystemExit(3)")[0] == 3
 
 
+@pytest.mark.thorough
 def test_nobody_there_is_said(node: NodeProcess, tmp_path: Path) -> None:
     code, _, err = run(node, tmp_path, "", "127.0.0.1:1")
     assert code == 69

@@ -63,6 +63,7 @@ def test_a_function_a_map_a_durable_function_and_a_warm_class(python, tmp_path):
     python(shutil.copy(Path(__file__).with_name("behind_proxy.py"), tmp_path))
 
 
+@pytest.mark.sampled
 @each_proxy
 def test_jobctl_and_the_prompt(node, site, python):
     assert python("-m", "jobd.cli", "run", "echo followed") == "followed\n"
@@ -73,12 +74,14 @@ def test_jobctl_and_the_prompt(node, site, python):
     assert python("-m", "jobd", "repl", stdin=f"print(jobs[{job!r}].id)") == f"{job}\n"
 
 
+@pytest.mark.sampled
 @each_proxy
 def test_a_large_upload(python, tmp_path):
     (tmp_path / "large").write_bytes(os.urandom(3_000_000))
     assert python("-m", "jobd.cli", "run", "--send", "large", "wc -c < large") == "3000000\n"
 
 
+@pytest.mark.sampled
 @each_proxy
 def test_a_server_streams_and_learns_the_callers_address(node, site):
     host, web, body = site.removeprefix("http://"), "/jobd/api/v1/servers/web", bytes(3_000_000)
@@ -95,6 +98,7 @@ def test_a_server_streams_and_learns_the_callers_address(node, site):
             assert endless.read(1) == b"."
 
 
+@pytest.mark.sampled
 @each_proxy
 def test_locations_stay_below_the_path(node, site):
     headers = {"Authorization": f"Bearer {node.token}", "Content-Type": "application/json"}

@@ -165,6 +165,7 @@ def test_a_program_links_its_actors_with_a_key(locked: NodeProcess) -> None:
     assert told.stdout == "hello\n", told.stderr
 
 
+@pytest.mark.thorough
 def test_a_join_that_was_cut_short_goes_on_by_the_same_command(
     locked: NodeProcess, tmp_path: Path
 ) -> None:
@@ -188,6 +189,7 @@ def test_a_join_that_was_cut_short_goes_on_by_the_same_command(
         node.end()
 
 
+@pytest.mark.thorough
 def test_a_snapshot_that_takes_longer_than_a_heartbeat_is_not_cut_off(
     locked: NodeProcess,
     tmp_path: Path,
@@ -257,6 +259,7 @@ def test_nodes_with_keys_form_a_cluster_and_one_joins(tmp_path: Path) -> None:
         nodes.end()
 
 
+@pytest.mark.thorough
 def test_a_node_with_keys_joins_one_that_says_nothing_of_where_it_is(tmp_path: Path) -> None:
     nodes = Three(tmp_path)
     try:

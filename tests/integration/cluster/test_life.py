@@ -108,6 +108,7 @@ class TestOneCluster:
         for n in (1, 2, 3):
             everywhere(cluster, (1, 2, 3), f"by{n}", "one")
 
+    @pytest.mark.thorough
     def test_a_cluster_finds_itself_where_all_of_it_has_moved(self, cluster: Three) -> None:
         put(cluster.nodes[1], "kept", b'"1"')
         for node in cluster.nodes.values():
@@ -151,6 +152,7 @@ def test_a_node_that_joins_has_what_was_before_it_and_gets_a_vote(tmp_path: Path
         cluster.end()
 
 
+@pytest.mark.thorough
 def test_a_worker_needs_no_snapshot_when_the_only_voter_restarts(tmp_path: Path) -> None:
     cluster = Three(tmp_path)
     voter = cluster.make(1, forms=False)
@@ -193,6 +195,7 @@ def test_a_node_that_lost_its_disk_is_replaced_by_a_new_one(tmp_path: Path) -> N
         until(lambda: nodes[2].call("GET", "/cluster")["epoch"] == 2, SLOW_S)
 
 
+@pytest.mark.thorough
 def test_a_node_that_lags_too_far_goes_on_from_a_snapshot_in_place(tmp_path: Path) -> None:
     with three(tmp_path, forgetful_node.__name__) as cluster:
         nodes = cluster.nodes
@@ -237,6 +240,7 @@ def test_a_node_with_data_joins_nothing(tmp_path: Path) -> None:
         alone.end()
 
 
+@pytest.mark.thorough
 def test_a_node_that_nobody_can_dial_joins_one_that_was_alone(tmp_path: Path) -> None:
     cluster = Three(tmp_path)
     alone = cluster.make(5, forms=False)

@@ -22,6 +22,8 @@ from tests.integration.runtime.mesh_node import MeshNode
 from tests.support.lone_group import alone
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.thorough
+
 SILENCE_S = 0.3
 
 

@@ -132,6 +132,7 @@ def large_things(n: int) -> tuple[EndedJob, RunSummary, Happened]:
     )
 
 
+@pytest.mark.thorough
 def test_large_values_are_whole_and_take_no_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -406,6 +407,7 @@ def test_jobs_are_counted_below_a_revision(history: History) -> None:
     assert often.last[0][1:] == ("succeeded", TODAY_MS - 80, TODAY_MS, 50)
 
 
+@pytest.mark.thorough
 def test_a_map_of_thousands_of_jobs_is_read_in_pages_and_folded(history: History) -> None:
     map_id = make_id(1, 1)
 

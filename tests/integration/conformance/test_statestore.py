@@ -279,6 +279,7 @@ def test_an_export_cut_short_or_altered_is_refused() -> None:
 # -- (g) beside a busy loop
 
 
+@pytest.mark.thorough
 def test_writing_from_a_thread_does_not_stall_the_main_one(engine: Engine, tmp_path: Path) -> None:
     store = engine.open(tmp_path / "state")
 

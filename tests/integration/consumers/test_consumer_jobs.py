@@ -31,6 +31,8 @@ from tests.integration.scripts.jobs import ended, fires, lines, output, outputs
 from tests.support.first_examples import ORDER_PROCESSOR
 from tests.support.jobctl import Jobctl
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
@@ -111,6 +113,7 @@ def test_no_topic_is_created_by_a_typo_or_by_rejected_records(node: NodeProcess)
     assert node.call("GET", "/streams?prefix=await")["items"] == []
 
 
+@pytest.mark.thorough
 def test_a_command_reads_a_late_topic_from_its_beginning(node: NodeProcess, tmp_path: Path) -> None:
     shell = f'cat "$JOBD_INPUT" >> {tmp_path}/$JOBD_STREAM_PARTITION'
     consume(node, "late", {"start_from": "latest", "batch_size": 3}, shell=shell)
@@ -300,6 +303,7 @@ def test_a_reset_cancels_the_job_under_way(node: NodeProcess) -> None:
     assert processed(node, "reset", 1) == [1]
 
 
+@pytest.mark.thorough
 def test_more_at_a_time_until_the_topic_is_deleted(node: NodeProcess) -> None:
     produce(node, "many", *range(5))
     consume(node, "many", {"batch_size": 1, "concurrency": 3}, shell="sleep 600")
@@ -312,6 +316,7 @@ def test_more_at_a_time_until_the_topic_is_deleted(node: NodeProcess) -> None:
     assert processed(node, "many", 1) == ["anew"]
 
 
+@pytest.mark.thorough
 def test_the_largest_records_get_through_one_by_one(node: NodeProcess) -> None:
     size = limits.TOPIC_BATCH_BYTES - 72  # the frames of batch and record
     produce(node, "large")
@@ -326,6 +331,7 @@ def test_the_largest_records_get_through_one_by_one(node: NodeProcess) -> None:
     assert records(node, "large.dlq.fails")[0]["base64"] == record["base64"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("allow_loops", [False, True])
 def test_a_loop_ends_unless_its_topic_allows_it(node: NodeProcess, allow_loops: bool) -> None:
     name = f"loop{allow_loops:d}"
@@ -384,6 +390,7 @@ def test_a_group_has_one_trigger(node: NodeProcess) -> None:
         consume(node, "four", {"topic": "one", "group": "outside"}, cmd="true")
 
 
+@pytest.mark.thorough
 def test_the_same_file_again_changes_nothing(node: NodeProcess, tmp_path: Path) -> None:
     file, jobctl = tmp_path / "job.yaml", Jobctl(node.data)
     file.write_text("{name: file, type: command, cmd: x, trigger: {stream: {topic: t}}}")
@@ -391,6 +398,7 @@ def test_the_same_file_again_changes_nothing(node: NodeProcess, tmp_path: Path) 
     assert b"unchanged" in jobctl("apply", "-f", str(file)).out
 
 
+@pytest.mark.thorough
 def test_a_trigger_on_a_misspelt_topic_gets_a_warning(node: NodeProcess, tmp_path: Path) -> None:
     produce(node, "orders", "first")
     code = 'await jobd.register({ name: "typo", function: "run", stream: { topic: "ordrs" } });'

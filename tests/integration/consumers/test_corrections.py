@@ -12,6 +12,8 @@ import pytest
 from tests.integration.consumers.stream_triggers import consume, events, jobs, produce
 from tests.integration.node_process import running, until
 
+pytestmark = pytest.mark.sampled
+
 NOWHERE = {"placement": {"labels": {"gpu": "rtx4080"}}}
 JOBCTL = f"{shlex.quote(sys.executable)} -m jobd.cli"
 # It appends each offset to a file, and commits it. The record `bad` ends it with the given command.

@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from tests.cluster import cluster
 from tests.integration.consumers.stream_triggers import consume, jobs, produce
 from tests.integration.node_process import NodeProcess, until
 from tests.support.progress import Progress
 
 
+@pytest.mark.thorough
 def test_a_group_goes_on_without_the_owner_and_its_job(tmp_path: Path) -> None:
     ledger, hang = tmp_path / "ledger", tmp_path / "hang"
     hang.touch()

@@ -60,12 +60,14 @@ def test_the_keys_of_compose_work_and_any_user_can_read_the_files(node, tmp_path
     check_keys_and_modes(node, tmp_path)
 
 
+@pytest.mark.thorough
 def test_an_ignore_file_from_powershell_excludes_what_it_names(node, tmp_path) -> None:
     project(tmp_path, "WORKDIR /app\nCOPY . .\nCMD echo *", {"a.log": "", "keep.log": ""})
     (tmp_path / ".dockerignore").write_bytes("*.log\r\n!keep.log\r\n".encode("utf-16"))
     assert printed(node, submit(node, tmp_path)) == "Dockerfile keep.log"
 
 
+@pytest.mark.thorough
 def test_a_terminal_shows_the_output_of_a_build_only_if_it_fails(node, tmp_path) -> None:
     def left_lines(step: str, code: int) -> list[str]:
         project(tmp_path / "told", f"RUN {step}\n{SHOW}", {"code": "ran\n"})
@@ -117,6 +119,7 @@ def test_a_step_mounts_the_secrets_of_its_job_and_leaves_no_trace(engine, node, 
     assert f"{image} is already built" in log_of(node, job["id"]), "its name has no secret"
 
 
+@pytest.mark.thorough
 def test_no_cache_rebuilds_once_for_all_tasks_and_later_jobs(node, tmp_path) -> None:
     check_no_cache(node, tmp_path)
 
@@ -147,6 +150,7 @@ def test_a_base_is_pulled_once_and_renewed_on_request(engine, node, tmp_path) ->
     check_bases(engine, node, tmp_path, "127.0.0.1:5000/tests/moving")
 
 
+@pytest.mark.thorough
 def test_a_rebuilt_base_reaches_new_jobs_but_no_later_attempt(engine, node, tmp_path) -> None:
     def rebuild(version: str) -> None:
         engine.build("mybase", project(tmp_path / "base", f"ENV VERSION={version}"))
@@ -165,6 +169,7 @@ def test_a_rebuilt_base_reaches_new_jobs_but_no_later_attempt(engine, node, tmp_
     engine.remove_image("mybase")
 
 
+@pytest.mark.thorough
 def test_a_failed_build_is_repeated_for_a_retry_but_not_for_each_task(node, tmp_path) -> None:
     flags = ("--tasks=3", "--retry=1", "--set=retry.delay=1ms", "--set=min_success=1")
     job = node.ended(submit(node, project(tmp_path, f"RUN {RANDOM}; false"), *flags))
@@ -173,6 +178,7 @@ def test_a_failed_build_is_repeated_for_a_retry_but_not_for_each_task(node, tmp_
     assert "the job's log has the output of that step" in job["sentence"]
 
 
+@pytest.mark.thorough
 def test_only_changes_are_transferred_even_with_the_same_size_and_time(node, tmp_path) -> None:
     def run(code: str, modified_s: int) -> bool:
         (tmp_path / "code").write_text(code)
@@ -189,10 +195,12 @@ def test_only_changes_are_transferred_even_with_the_same_size_and_time(node, tmp
     assert not list(node.data.glob("containers/contexts/*/files"))
 
 
+@pytest.mark.thorough
 def test_a_cancellation_ends_the_running_step(engine, node, tmp_path) -> None:
     check_cancel(engine, node, tmp_path)
 
 
+@pytest.mark.thorough
 def test_a_build_dies_with_its_supervisor_and_starts_again(node, tmp_path) -> None:
     job_id, steps = slow_build(node, tmp_path)
     first = steps()
@@ -216,6 +224,7 @@ def test_a_saved_job_keeps_its_code_and_tasks_share_a_build(node, tmp_path) -> N
     assert jobctl("trigger", "run", "saved", "--follow", code=0).text.endswith("first")
 
 
+@pytest.mark.thorough
 def test_the_library_sends_the_builds_of_jobs_and_steps(node, tmp_path) -> None:
     project(tmp_path / "app", "ARG N\nENV N=$N")
     (tmp_path / "steps.yaml").write_text(
@@ -247,6 +256,7 @@ def test_a_resume_keeps_its_build_until_the_folder_is_sent_again(node, tmp_path)
     assert jobctl("run", "--resume=fix", "--use=mine", code=1).text == "a new\n"
 
 
+@pytest.mark.thorough
 def test_a_resume_s_build_omits_the_results_of_the_jobs_that_it_continues(node, tmp_path) -> None:
     jobctl = Laptop(node, project(tmp_path, "WORKDIR /app\nCOPY . ."))
     flags = "--build=.", "--get=out"
@@ -257,6 +267,7 @@ def test_a_resume_s_build_omits_the_results_of_the_jobs_that_it_continues(node, 
     assert ran.text == "1\n2\n"
 
 
+@pytest.mark.thorough
 def test_a_resume_replaces_a_shell_line_with_its_shell(node, tmp_path) -> None:
     jobctl = Laptop(node, project(tmp_path, "WORKDIR /app"))
     jobctl("run", "--name=line", "--resumable", "--build=.", "echo saved > a && false", code=1)
@@ -288,12 +299,14 @@ def test_a_failed_build_names_its_cause(node, tmp_path, instructions, words) -> 
     until(lambda: not list(node.data.glob("work/*/build")))
 
 
+@pytest.mark.thorough
 def test_nothing_is_downloaded_after_a_failed_build(node, tmp_path) -> None:
     jobctl = Laptop(node, project(tmp_path, "RNU true"))
     ran = jobctl("run", "--resumable", "--build", ".", "--get", "model/", code=1)
     assert "RNU" in ran.err and "artifacts" not in ran.err
 
 
+@pytest.mark.thorough
 def test_old_builds_go_even_if_they_have_the_same_layers(engine, node, tmp_path) -> None:
     before = set(engine.images())
     for value, unused in ("a1", "a2", "b2"):
@@ -361,6 +374,7 @@ def test_a_node_refuses_a_folder_that_was_not_sent(node) -> None:
         node.call("PUT", "/pipelines/unsent", {"name": "unsent", "jobs": {"a": job}})
 
 
+@pytest.mark.thorough
 def test_an_interactive_job_says_where_its_build_is_logged(node, tmp_path) -> None:
     jobctl = Laptop(node, project(tmp_path, "RUN echo step $((5 * 7))"))
     said = jobctl("run", "-i", "--build=.", "true", code=0).err
@@ -368,6 +382,7 @@ def test_an_interactive_job_says_where_its_build_is_logged(node, tmp_path) -> No
     assert "step 35" in jobctl(*command.split(), code=0).both
 
 
+@pytest.mark.thorough
 def test_an_artifact_that_is_only_the_link_to_the_directory_gets_a_warning(node, tmp_path) -> None:
     (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nWORKDIR /app")
     Laptop(node, tmp_path)("run", "--build", ".", "--get", "/jobd/work", "echo program-started")
@@ -376,6 +391,7 @@ def test_an_artifact_that_is_only_the_link_to_the_directory_gets_a_warning(node,
     assert "can't collect /jobd/work, which is only a link to /app" in before
 
 
+@pytest.mark.thorough
 def test_a_resume_as_another_user_gets_a_warning_whose_remedy_works(node, tmp_path) -> None:
     jobctl, dockerfile = Laptop(node, tmp_path), tmp_path / "Dockerfile"
     line = "echo 1 >>saved && chmod 644 saved && exit 3"
@@ -392,6 +408,7 @@ def test_a_resume_as_another_user_gets_a_warning_whose_remedy_works(node, tmp_pa
     assert "--user" not in newest_log(node)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("start", "saves"), [("/app", "."), ("/", "$JOBD_CHECKPOINT")])
 def test_a_job_that_starts_in_the_root_keeps_its_saves_as_advised(node, tmp_path, start, saves):
     def train(start: str, saves: str, *flags: str) -> str:
@@ -408,6 +425,7 @@ def test_a_job_that_starts_in_the_root_keeps_its_saves_as_advised(node, tmp_path
     assert ("[not_kept_for_resume]" in said) == (start == "/")  # JobD can't know where a job saves
 
 
+@pytest.mark.thorough
 def test_a_build_replaces_the_image_of_a_resumed_job_without_a_warning(node, tmp_path) -> None:
     jobctl = Laptop(node, tmp_path)
     (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}")

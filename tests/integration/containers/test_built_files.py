@@ -54,6 +54,7 @@ def test_only_written_files_are_kept_and_they_hold_neither_secrets_nor_the_image
     assert kept_files(way.node, job["id"]) == {"src/w": b"job\n", "out/w": b"job\n"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("line", "paths"), [("true", set()), ("touch -t 202001010000 /bin/new", {"/bin/new"})]
 )
@@ -75,15 +76,18 @@ def test_a_quick_success_is_compared_with_its_image_only_if_its_folder_differs(
     assert client.diff.called == bool(paths)
 
 
+@pytest.mark.thorough
 def test_an_artifact_in_the_checkpoint_counts_as_written(way):
     assert "warning" not in way.run(COSTLY, "--get", "/checkpoint/w", "touch /checkpoint/w").err
 
 
+@pytest.mark.thorough
 def test_costly_work_keeps_a_file_with_an_old_time(way):
     way.run(COSTLY, "touch -t 202001010000 old")
     assert kept_files(way.node, way.job["id"]) == {"old": b""}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("line", "kept"),
     [
@@ -100,6 +104,7 @@ def test_a_quick_success_keeps_files_with_old_times(way, line, kept):
     assert kept_files(way.node, way.job["id"]) == kept
 
 
+@pytest.mark.thorough
 def test_a_quick_success_among_its_built_files_needs_no_further_container(way, engine):
     way.write({"Dockerfile": DOCKERFILE, "code": "new"})
     since = f"--since={time.time()}"
@@ -114,6 +119,7 @@ def test_a_download_keeps_your_file_because_the_dockerfile_may_not_have_copied_i
     assert [file.read_text() for file in way.folder.glob(".jobd-replaced/*/w")] == ["only copy"]
 
 
+@pytest.mark.thorough
 def test_a_resumable_job_keeps_no_copy_of_the_packages_in_its_image(way):
     packages = "RUN mkdir -p .venv/lib; cd .venv/lib; touch -t 202001010000 same changed deleted"
     way.write({"Dockerfile": f"{DOCKERFILE}{packages}; ln -s lib ../lib64"})

@@ -25,6 +25,7 @@ def node(unprivileged_node):
     return unprivileged_node
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(ENGINE != "docker", reason="other engines leave the folder to the node's user")
 def test_a_resumable_container_owns_its_folder_as_git_demands(engine, tmp_path):
     node = NodeProcess(tmp_path / "data")
@@ -73,6 +74,7 @@ class TestContainers(FolderScenarios):
         if scenario and scenario not in self.in_ci and not RUNS_ALL:
             pytest.skip("stage `engines`")
 
+    @pytest.mark.thorough
     def test_a_resumable_job_keeps_the_directory_of_its_image(self, node, engine, tmp_path):
         (tmp_path / "train").write_text("pwd >>places; test $(wc -l <places) = 2")
         (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nWORKDIR /app\nCOPY train .")
@@ -102,6 +104,7 @@ def pair(node, engine, tmp_path_factory):
         yield first, pc
 
 
+@pytest.mark.thorough
 def test_private_files_move_with_their_times_and_stay_writable(pair):
     script = """test -e step && { echo 42 >>step/w && grep 41 step/w && stat -c %y step; exit; }
     mkdir -m 700 step; echo 41 >step/w; chmod 600 step/w; stat -c %y step; false"""
@@ -114,6 +117,7 @@ def test_private_files_move_with_their_times_and_stay_writable(pair):
     assert saved["text"].partition(".")[0] in ran.text  # Podman rounds to microseconds
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("has_returned", [variant(False), True])
 def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair, has_returned):
     script = """for place in . $JOBD_CHECKPOINT; do
@@ -160,6 +164,7 @@ def test_an_evacuation_takes_private_files_that_a_job_has_continued_without(pair
     until(lambda: not any(any(each.data.glob(f"work/**/{job}.*")) for each in pair))
 
 
+@pytest.mark.thorough
 def test_a_running_container_sends_its_private_files(node, tmp_path):
     script = "umask 077; echo 41 > $JOBD_CHECKPOINT/weights; echo up; sleep 99 & wait"
     job_id = submit(node, script, user="1000:1000", checkpoint={})

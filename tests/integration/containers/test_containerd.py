@@ -78,6 +78,7 @@ def test_an_output_that_is_a_link_is_not_followed_on_the_node(node, tmp_path):
     assert (job["state"], job["reason"]) == ("failed", "output")
 
 
+@pytest.mark.thorough
 def test_a_program_without_a_shell_gets_the_signal_that_its_job_has_chosen(node):
     trap = "trap 'echo interrupted; exit' INT; echo up; while :; do sleep 0.1; done"
     job_id = running_job(node, "", command=["env", "sh", "-c", trap], kill_signal="INT")
@@ -85,6 +86,7 @@ def test_a_program_without_a_shell_gets_the_signal_that_its_job_has_chosen(node)
     assert lines(node, node.ended(job_id)) == ["up", "interrupted"]
 
 
+@pytest.mark.thorough
 def test_the_gpu_probe_can_tell_whose_process_it_sees(engine, node):
     job_id = running_job(node)
     (name,) = engine.containers()
@@ -140,11 +142,13 @@ def test_settings_that_cri_lacks_are_refused_by_name(node):
     assert "doesn't support `network: none`, `tmpfs`, `limits.nproc`;" in job["detail"]
 
 
+@pytest.mark.thorough
 def test_a_port_that_a_program_of_the_machine_has_is_not_taken_over(node):
     with socket.create_server(("127.0.0.1", 0)) as server:
         assert ended(node, "true", ports=[f"{server.getsockname()[1]}:80"])["reason"] == "port"
 
 
+@pytest.mark.thorough
 def test_a_job_resolves_names_on_a_machine_with_systemd_resolved(engine, tmp_path):
     server, inside = "172.31.251.53", [SCRIPT, "inside", engine.directory]
     (tmp_path / "stub").write_text("nameserver 127.0.0.53\n")
@@ -167,11 +171,13 @@ def test_a_job_resolves_names_on_a_machine_with_systemd_resolved(engine, tmp_pat
         assert expected <= set(lines(node, job)), lines(node, job)
 
 
+@pytest.mark.thorough
 def test_the_doctor_warns_if_all_dns_servers_are_on_loopback(engine, resolv_conf):
     resolv_conf.write_text("nameserver 127.0.0.1")
     assert "warning: containers can reach none of this machine's DNS" in doctor(engine)
 
 
+@pytest.mark.thorough
 def test_shells_are_rejected(node, jobctl):
     job_id = running_job(node, "echo up; exec sleep 600")
     code, _, err = jobctl("job", "exec", job_id, "--", "true", stdin=b"")
@@ -181,6 +187,7 @@ def test_shells_are_rejected(node, jobctl):
     assert (job["reason"], "Docker or Podman" in job["detail"]) == ("spawn", True)
 
 
+@pytest.mark.thorough
 def test_a_build_is_refused_with_the_way_to_push_an_image(node, tmp_path) -> None:
     job_id = builds.submit(node, builds.project(tmp_path, ""))
     assert ended(node, "true")["state"] == "succeeded"
@@ -198,6 +205,7 @@ def test_an_engine_with_pods_of_kubernetes_is_refused(engine, node):
     assert (job["reason"], "Kubernetes pool" in job["detail"]) == ("spawn", True), job
 
 
+@pytest.mark.thorough
 def test_a_missing_pause_image_and_a_missing_network_are_explained(engine, node):
     """This test leaves the engine unusable, so it is the last."""
     engine.remove_image("pause:test")

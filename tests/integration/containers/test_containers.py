@@ -256,6 +256,7 @@ def test_a_relative_source_starts_at_the_file_of_its_spec(
 # -- the engine itself
 
 
+@pytest.mark.thorough
 def test_a_container_builds_an_image_where_its_operator_lets_it(
     engine: Engine, jobctl: Jobctl, node: NodeProcess, shared: Path
 ) -> None:
@@ -313,6 +314,7 @@ def test_a_missing_program_is_named(node: NodeProcess) -> None:
     assert "nosuchprogram" in job["detail"] + "".join(lines(node, job, "stderr"))
 
 
+@pytest.mark.thorough
 def test_an_image_for_another_processor_is_named(engine: Engine, node: NodeProcess) -> None:
     directory = engine.directory / "elsewhere"
     directory.mkdir()
@@ -328,6 +330,7 @@ def test_an_image_for_another_processor_is_named(engine: Engine, node: NodeProce
     assert "use an image for that architecture" in job["detail"]
 
 
+@pytest.mark.thorough
 def test_a_container_is_measured(node: NodeProcess) -> None:
     job = ended(node, "x=$(head -c 50000000 /dev/zero | tr '\\0' x); sleep 1.5; exit 1")
     (attempt,) = node.call("GET", f"/jobs/{job['id']}/attempts")["items"]
@@ -401,6 +404,7 @@ def test_an_image_is_pulled_with_a_login(engine: Engine, node: NodeProcess, push
     assert "check the image's name and tag" in missing["detail"]
 
 
+@pytest.mark.thorough
 def test_tasks_with_a_wrong_password_name_its_secret(node: NodeProcess) -> None:
     node.call(
         "PUT", "/secrets/stale", b"jobd:mistyped", {"Content-Type": "application/octet-stream"}
@@ -434,6 +438,7 @@ def test_only_images_that_jobd_has_pulled_are_removed_when_no_job_uses_them(
     assert {IMAGE, "127.0.0.1:5000/mine:1"} <= set(left)
 
 
+@pytest.mark.thorough
 def test_an_image_that_arrives_damaged_is_refused(
     engine: Engine, node: NodeProcess, pushed: str
 ) -> None:
@@ -452,6 +457,7 @@ def test_an_image_that_arrives_damaged_is_refused(
     assert f"the image {image} can't be pulled" in job["detail"]
 
 
+@pytest.mark.thorough
 def test_a_kill_reaches_a_pull_that_hangs(engine: Engine, node: NodeProcess) -> None:
     listen = (
         "import socket as s; x = s.create_server(('127.0.0.1', 5001)); print(1, flush=1); input()"

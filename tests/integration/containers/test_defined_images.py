@@ -17,7 +17,10 @@ from tests.integration.containers.variants import variant
 from tests.integration.node_process import until
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.skipif(ENGINE == "containerd", reason="containerd builds no images")
+pytestmark = [
+    pytest.mark.skipif(ENGINE == "containerd", reason="containerd builds no images"),
+    pytest.mark.sampled,
+]
 PUBLISHED = "127.0.0.1:5000/monthly:1"
 JOB = {"type": "container", "registry_auth": "secret/monthly", "command": ["cat", "/made"]}
 BUILT = JOB | {"build": {"context": ".", "args": {"A": 1.5}}}

@@ -47,6 +47,7 @@ def test_an_ordinary_user_can_open_the_devices_of_a_folder(node, dev):
     assert lines(node, job) == ["3"], (job, lines(node, job, "stderr"))
 
 
+@pytest.mark.thorough
 def test_a_job_waits_while_its_device_is_unplugged(node, dev):
     link = dev / "by-id/usb-Espressif_F4:12:FA-if00"
     job_id = submit(node, "test -c /dev/arm", devices=[f"{link}:/dev/arm:rw"])

@@ -20,6 +20,8 @@ from tests.integration.job_files.conftest import (
 from tests.integration.node_process import until
 from tests.support.jobctl import Laptop
 
+pytestmark = pytest.mark.sampled
+
 reads_images = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read a container")
 RESUMABLE = {"checkpoint": {"folder": True}}
 
@@ -87,6 +89,7 @@ def test_secrets_are_readable_and_never_collected(node, build, keys):
     assert not [path for path in found if path.endswith("pem")]
 
 
+@pytest.mark.thorough
 @reads_images
 def test_a_volume_is_searched_and_gets_no_sent_files(node, build):
     files = [upload(node, {"w": b"sent"}) | {"target": "out"}]
@@ -124,6 +127,7 @@ def test_the_container_stays_if_its_artifacts_cannot_be_copied(node, engine, bui
     until(lambda: name not in engine.containers())
 
 
+@pytest.mark.thorough
 @reads_images
 def test_a_relative_volume_from_a_laptop_returns_its_results(node, tmp_path):
     (tmp_path / "in").write_text("1")
@@ -133,6 +137,7 @@ def test_a_relative_volume_from_a_laptop_returns_its_results(node, tmp_path):
     assert (tmp_path / "result").read_text() == (tmp_path / "top.log").read_text() == "1"
 
 
+@pytest.mark.thorough
 def test_a_path_that_cannot_be_collected_is_named_before_the_work(node):
     line = "echo working; mkdir /out; touch /dev/shm/w /out/w; echo 1 >/jobd/work/x"
     job_id = submit(node, line, artifacts=["/dev/shm/w", "/out", "/jobd/work/x"])
@@ -186,6 +191,7 @@ class TestResume:
         (tmp_path / "sent").rename(tmp_path / "other")
         assert resume("--send", ".")[0] == expected | {"sent": "2", "other": "laptop"}
 
+    @pytest.mark.thorough
     def test_a_result_that_may_be_an_old_download_stops_the_resume(self, resume):
         files, detail = resume("--get", "/app/own")
         assert not files and "another version of own than" in detail
@@ -194,6 +200,7 @@ class TestResume:
         assert resume()[0]["lib/code"] == "2"
         assert not list(self.folder.glob("files/.jobd-replaced/*/own"))
 
+    @pytest.mark.thorough
     def test_an_interrupted_update_is_repeated(self, resume):
         sent = read_sent(self.folder)
         unfinished = replace(sent.image, id="", arriving=frozenset({"lib/code"}))

@@ -3,6 +3,8 @@
 import json
 import subprocess
 
+import pytest
+
 from tests.integration.containers.engines import IMAGE
 from tests.integration.node_process import until
 
@@ -14,6 +16,7 @@ def run(node, jobctl, verb, *flags):
     return json.loads(ran.out)["items"]
 
 
+@pytest.mark.thorough
 def test_the_files_in_a_running_container_are_listed_with_its_job(node, jobctl):
     command = ["sh", "-c", f"{WRITE} /layer; {WRITE} out; echo written; sleep 600"]
     job = node.submit(type="container", image=IMAGE, command=command, artifacts=["out"])
@@ -23,6 +26,7 @@ def test_the_files_in_a_running_container_are_listed_with_its_job(node, jobctl):
     node.call("POST", f"/jobs/{job}/cancel")
 
 
+@pytest.mark.thorough
 def test_a_kept_folder_is_measured_beside_the_other_data_of_the_engine(node, jobctl):
     command = ["sh", "-c", f"{WRITE} core; seq 5000 | xargs touch; exit 1"]  # slow to measure
     job = node.submit(type="container", image=IMAGE, command=command, artifacts=["out"])

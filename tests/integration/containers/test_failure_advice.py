@@ -9,7 +9,10 @@ from tests.integration.advice.reader import Reader, edit, setting
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE
 
-pytestmark = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read a container")
+pytestmark = [
+    pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read a container"),
+    pytest.mark.sampled,
+]
 
 IN_IMAGE = f"--image {IMAGE}"
 CASES = [

@@ -7,6 +7,8 @@ import random
 import shutil
 import signal
 
+import pytest
+
 from tests.integration.containers.jobs import lines, submit
 from tests.integration.containers.kills import kill_node_and_supervisor, running_job
 from tests.integration.job_files.conftest import (
@@ -65,6 +67,7 @@ def test_a_failed_container_leaves_its_artifacts_but_no_link_is_followed(node):
     assert artifacts(node, hard) == {"a.txt": b"3\n", "b.txt": b"3\n", "hard.txt": b"2\n"}
 
 
+@pytest.mark.thorough
 def test_a_link_to_a_file_that_is_no_artifact_gets_its_contents(node):
     script = (
         "mkdir -p hub/blobs hub/snap/r; echo w > hub/blobs/1; echo c > hub/blobs/2; cd hub/snap/r; "
@@ -94,6 +97,7 @@ def test_an_absolute_target_is_a_folder_of_the_container(node):
     assert lines(node, node.job(job_id)) == ["/srv/app", "755", "11"]
 
 
+@pytest.mark.thorough
 def test_an_absolute_target_is_open_to_any_user(node):
     files = [upload(node, {"a": b"1"}) | {"target": "/srv/app"}]
     succeeded(node, submit(node, "mv a new", user="1234", files=files))
@@ -136,6 +140,7 @@ def test_a_copy_that_fails_in_the_middle_of_a_large_file_ends_its_job(engine, no
     assert "No space left on device" in node.ended(job_id)["detail"]
 
 
+@pytest.mark.thorough
 def test_a_hard_link_is_copied_although_a_large_file_follows_it(node):
     script = "echo 2 > 0; ln 0 a.txt; head -c 30000000 /dev/zero > z"
     job_id = succeeded(node, submit(node, script, artifacts=["*.txt"]))

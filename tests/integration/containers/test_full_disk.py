@@ -64,6 +64,7 @@ def machines(folder, data, engine):
     shutil.rmtree(data)
 
 
+@pytest.mark.thorough
 def test_one_command_repairs_a_disk_that_a_volume_has_filled(engine, tmp_path):
     disk = engine.directory / "data"
     with machines(tmp_path, disk / "pc", engine) as (laptop, _):
@@ -92,6 +93,7 @@ def test_one_command_repairs_a_disk_that_a_volume_has_filled(engine, tmp_path):
         until(lambda: not engine.containers())
 
 
+@pytest.mark.thorough
 def test_an_engine_with_its_own_full_disk_stops_only_containers(engine, tmp_path):
     (tmp_path / "Dockerfile").write_text(f"FROM {IMAGE}\nLABEL only=pulled\n")
     engine.build(PULLED, tmp_path)
@@ -122,6 +124,7 @@ def test_an_engine_with_its_own_full_disk_stops_only_containers(engine, tmp_path
         laptop.succeeds(waiting)
 
 
+@pytest.mark.thorough
 def test_the_cache_of_builds_goes_before_any_log(engine, tmp_path):
     disk = engine.directory / "data"
     with machines(tmp_path, disk / "pc", engine) as (laptop, _):

@@ -55,6 +55,7 @@ def test_all_checks_pass_and_leave_the_gpu_free(node, jobctl):
     node.call("POST", f"/jobs/{other}/cancel")
 
 
+@pytest.mark.thorough
 def test_the_report_has_the_cause_of_a_failure(node, jobctl):
     (node.data.parent / "shared/libcuda.so.1").write_text("")
     ran = jobctl("gpu", "test", "--image", "busybox:test")
@@ -62,6 +63,7 @@ def test_the_report_has_the_cause_of_a_failure(node, jobctl):
     assert b"libcuda.so.1: file too short" in ran.out
 
 
+@pytest.mark.thorough
 def test_another_job_and_the_owners_pause_are_left_alone(node, jobctl):
     node.submit(name="train", shell="sleep 600", resources={"gpu": {"memory": "1GiB"}})
     until(lambda: card(node)["jobs"])

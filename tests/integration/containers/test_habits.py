@@ -57,6 +57,7 @@ def test_a_program_behind_a_shell_gets_the_signal_and_the_grace_period(node, tra
     assert cancelled(node, image=trainer, **spec) == ["up", "saved on TERM"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "command",
     [
@@ -78,6 +79,7 @@ def test_a_script_stops_at_a_failed_pipe_but_may_leave_work_behind(node) -> None
     assert ended(node, command="sleep 600 &")["state"] == "succeeded"
 
 
+@pytest.mark.thorough
 def test_the_stop_signal_of_the_image_counts_unless_the_job_chooses(engine, node, trainer) -> None:
     image = build(engine, "interrupted", "STOPSIGNAL SIGINT\nCMD train; echo next line", trainer)
     assert cancelled(node, image=image) == ["up", "saved on INT"]
@@ -85,6 +87,7 @@ def test_the_stop_signal_of_the_image_counts_unless_the_job_chooses(engine, node
     assert cancelled(node, image=trainer, command=["train"], kill_signal="INT")[1] == "saved on INT"
 
 
+@pytest.mark.thorough
 def test_an_image_with_its_own_init_is_process_one(engine: Engine, node: NodeProcess) -> None:
     script = r"#!/bin/sh\n[ $$ = 1 ] || { echo fatal: can only run as pid 1 >&2; exit 100; }\n"
     made = f"RUN printf '{script}' > /init && chmod +x /init && cp /init /start\n"
@@ -112,6 +115,7 @@ def test_the_usual_options_work(jobctl: Jobctl, shared: Path) -> None:
     assert (ran.code, ran.text.split()) == (0, said), ran.err
 
 
+@pytest.mark.thorough
 def test_ulimits_hold_inside(node: NodeProcess) -> None:
     ulimits = {"memlock": "32KiB", "stack": {"soft": "1MiB", "hard": -1}}
     job = ended(node, "ulimit -l; ulimit -s; ulimit -Hs", ulimits=ulimits)
@@ -126,23 +130,27 @@ def test_a_container_is_confined_as_with_docker(node: NodeProcess) -> None:
     assert lines(node, ended(node, script)) == ["2", "ro"]
 
 
+@pytest.mark.thorough
 def test_any_user_can_listen_on_a_low_port_and_use_shared_memory(node: NodeProcess) -> None:
     script = "httpd -p 80 && head -c 70000000 /dev/zero > /dev/shm/more-than-64-MiB"
     job = ended(node, script, user="1000:1000")
     assert job["state"] == "succeeded", node.logs(job["id"])
 
 
+@pytest.mark.thorough
 def test_a_container_gets_as_much_shared_memory_as_a_command(node: NodeProcess) -> None:
     (kib,) = lines(node, ended(node, "df -Pk /dev/shm | awk 'NR == 2 {print $2}'"))
     sizes = machine_memory()[0] / 2, shutil.disk_usage("/dev/shm").total  # containerd shares it
     assert int(kib) * 1024 in [pytest.approx(size, rel=0.01) for size in sizes]
 
 
+@pytest.mark.thorough
 def test_pytorch_without_enough_shared_memory_gets_advice(node: NodeProcess) -> None:
     job = ended(node, "echo unable to allocate shared memory >&2; exit 1", shm_size="1MiB")
     assert "increase `shm_size`" in job["detail"]
 
 
+@pytest.mark.thorough
 def test_a_container_reaches_its_host_by_name(engine: Engine, node: NodeProcess, tmp_path) -> None:
     (tmp_path / "index.html").write_text("host\n")
     serve = engine.inside("busybox", "httpd", "-f", "-p", "8099", "-h", str(tmp_path))
@@ -180,6 +188,7 @@ server.serve_forever()
 """
 
 
+@pytest.mark.thorough
 def test_a_registry_that_is_out_of_service_is_named(engine: Engine, node: NodeProcess) -> None:
     command = engine.inside("python3", "-c", BUSY_REGISTRY)
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as registry:

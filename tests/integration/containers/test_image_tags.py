@@ -70,6 +70,7 @@ def test_get_shows_the_image_of_a_running_and_of_a_finished_job(node, build, job
     assert f"{image['digest']}, built " in jobctl("get", job_id).text
 
 
+@pytest.mark.thorough
 def test_a_queued_job_is_told_that_its_image_was_rebuilt(engine, node, build):
     build("tags:mine", "A")
     job = queued_during(node, lambda: build("tags:mine", "B"), image="tags:mine")
@@ -80,6 +81,7 @@ def test_a_queued_job_is_told_that_its_image_was_rebuilt(engine, node, build):
     assert same["warning"] is None
 
 
+@pytest.mark.thorough
 def test_a_tag_that_moves_to_an_older_image_is_noticed(engine, node, outdated):
     job = queued_during(node, lambda: engine.docker("pull", APP), **PULLED)
     assert lines(node, job) == ["2"]
@@ -101,6 +103,7 @@ def test_a_job_that_you_start_by_hand_pulls_a_newer_latest(node, outdated, image
         assert (lines(node, job), job["warning"]) == (["2"], None)
 
 
+@pytest.mark.thorough
 def test_the_image_of_saved_work_is_pulled_for_no_job(node, outdated, jobctl):
     node.call("POST", "/jobs", {"name": "db", "type": "container", "trigger": "manual", **PULLED})
     try:
@@ -112,6 +115,7 @@ def test_the_image_of_saved_work_is_pulled_for_no_job(node, outdated, jobctl):
         jobctl("delete", "db", code=0)
 
 
+@pytest.mark.thorough
 def test_with_pull_missing_a_newer_latest_only_gets_a_warning(node, outdated):
     for image in (APP, f"{APP}:latest"):
         job = ended(node, **PULLED | {"image": image}, pull="missing")
@@ -123,6 +127,7 @@ def test_with_pull_missing_a_newer_latest_only_gets_a_warning(node, outdated):
         assert (lines(node, job), job["warning"]) == (["2"], None)
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("TAG_CHECK_S")
 def test_a_silent_registry_fails_no_job_and_a_schedule_asks_only_once(engine, node, outdated):
     def has_asked(job):

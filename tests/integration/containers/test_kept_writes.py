@@ -30,6 +30,7 @@ def used_bytes(*tops) -> int:
     return sum(file.lstat().st_size for top in tops for file in top.rglob("*") if file.is_file())
 
 
+@pytest.mark.thorough
 def test_thirty_nights_leave_the_disk_as_full_as_one(costly_node, engine, tmp_path):
     node, hub = costly_node, "/app/.cache/huggingface/hub"
     instructions = f'WORKDIR /app\nENV HF={hub}\nCOPY get.sh .\nCMD ["sh", "get.sh"]'
@@ -48,6 +49,7 @@ def test_thirty_nights_leave_the_disk_as_full_as_one(costly_node, engine, tmp_pa
     assert f"didn't keep these caches: {hub} (2" in jobctl("job", "get", job["id"], code=0).both
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("cache", "flags"),
     [
@@ -74,6 +76,7 @@ def test_the_advised_volume_saves_the_download(costly_node, engine, tmp_path, ca
     ]
 
 
+@pytest.mark.thorough
 def test_a_folder_that_stays_for_other_files_loses_its_cache(costly_node, engine):
     script = f"mkdir -p /jobd/work; cd /jobd/work; HF=a/hub; {DOWNLOAD}; echo 1 | tee log a/hub2"
     before = used_bytes(*engine.directory.glob("data/**/volumes"))
@@ -103,6 +106,7 @@ def test_secrets_volumes_and_the_checkpoint_are_not_copied(costly_node):
     assert kept_files(node, job["id"]) == {"jobd-container/app/model": b"job\n"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("folders", ["/out /data /app", variant("/")])
 def test_a_download_names_the_files_whose_names_are_not_utf8(
     costly_node, engine, tmp_path, folders

@@ -24,6 +24,8 @@ from tests.integration.containers.variants import RUNS_ALL
 from tests.integration.node_process import NodeProcess
 from tests.support.jobctl import Laptop, Ran
 
+pytestmark = pytest.mark.sampled
+
 ON_PODMAN = ("stages", "numeric_user", "volume", "no_shell")
 
 

@@ -199,6 +199,7 @@ def test_the_same_files(name, ending, engine, costly_node, tmp_path):
     until(lambda: f"jobd-{job['id']}.00000.0001" not in engine.containers(), 20)
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(ENGINE != "containerd", reason="only CRI can't read a container")
 @pytest.mark.parametrize("name", [name for name in SHAPES if "--build" not in SHAPES[name].flags])
 def test_containerd_says_what_it_does_not_keep(name, engine, costly_node, tmp_path):
@@ -213,6 +214,7 @@ def test_containerd_says_what_it_does_not_keep(name, engine, costly_node, tmp_pa
     assert is_warned == (name != "sent")
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(ENGINE != "containerd", reason="only CRI can't read a container")
 def test_containerd_keeps_the_files_that_follow_its_advice(costly_node, tmp_path):
     def warnings(line, *flags):

@@ -64,6 +64,7 @@ def outputs_of(node: NodeProcess, query: str) -> dict[str, Any]:
     return {job["name"]: node.call("GET", f"/jobs/{job['id']}/output") for job in jobs}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("has_node", [variant(True), False])
 def test_it_runs_from_a_machine_with_or_without_a_node(
     engine: Engine, node: NodeProcess, jobctl: Jobctl, tmp_path: Path, has_node: bool

@@ -74,6 +74,7 @@ def test_a_container_outlives_its_supervisor_and_saves_at_a_shutdown(pc, jobs):
         outages.check_date(pc, job_id)
 
 
+@pytest.mark.thorough
 def test_a_container_without_sent_files_saves_at_a_shutdown(pc):
     (job_id,) = outages.start_training(pc, [CONTAINER])
     outages.shut_down(pc)
@@ -89,6 +90,7 @@ def test_a_container_without_sent_files_keeps_its_own_after_a_power_cut(engine, 
     check_loss_without_sent_files(pc, job_id, ["best.pt"])
 
 
+@pytest.mark.thorough
 def test_a_resumable_container_does_not_run_twice_after_a_move_of_the_data(engine, tmp_path):
     with running(tmp_path / "data", environment=engine.environment) as node:
         script = f"test -e ck/best.pt && exit; {outages.TRAINING}"

@@ -51,18 +51,21 @@ def test_a_container_over_its_memory_limit_ends_as_oom(node: NodeProcess) -> Non
     assert job["reason"] == "oom", job
 
 
+@pytest.mark.thorough
 def test_a_missing_program_has_the_usual_exit_code(node: NodeProcess) -> None:
     job = ended(node, command=["nosuchprogram"])
     assert job["exit_code"] == 127
     assert "has no program nosuchprogram" in job["detail"]
 
 
+@pytest.mark.thorough
 def test_a_job_with_a_gpu_never_runs_without_it(node: NodeProcess) -> None:
     job = ended(node, "true", resources={"gpu": 1})
     assert (job["state"], job["reason"]) == ("failed", "spawn"), job
     assert "5.4" in job["detail"] or "nvidia-ctk" in job["detail"]
 
 
+@pytest.mark.thorough
 def test_a_program_behind_a_shell_gets_its_grace_period(engine: Engine, node: NodeProcess) -> None:
     image = build(engine, "trainer", TRAINER)
     assert cancelled(node, image=image, command="train\necho next") == ["up", "saved on TERM"]
@@ -91,10 +94,12 @@ def test_a_container_that_ends_while_the_service_is_down_keeps_its_result(
     assert b"".join(wrote) == b"up\n\xff\n1\n2\n3\n"
 
 
+@pytest.mark.thorough
 def test_a_shell_has_a_terminal_of_the_right_size(jobctl) -> None:
     check_terminal(jobctl, "run", "--interactive", f"--image={IMAGE}")
 
 
+@pytest.mark.thorough
 def test_the_archive_of_the_input_has_no_padding_that_podman_would_leave_unread() -> None:
     archive = files(Launch(argv=(), input_json=b"1" * 512))
     assert archive.endswith(b"1" + bytes(1024))

@@ -48,6 +48,7 @@ def test_only_a_container_without_a_node_is_stopped(engine: Engine, tmp_path: Pa
             assert (engine.exit_code(left), engine.exit_code(kept)) == (7, None)
 
 
+@pytest.mark.thorough
 def test_a_stopped_container_is_no_success_when_its_directory_returns(engine, tmp_path) -> None:
     data = tmp_path / "data"
     with running(data, environment=engine.environment) as old:

@@ -9,6 +9,8 @@ from tests.environments.programs.table import QUICK
 from tests.integration.containers.variants import RUNS_ALL
 from tests.integration.isolation.conftest import need_isolation
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.mark.parametrize(
     "program", QUICK if RUNS_ALL else QUICK[:1], ids=lambda program: program.name

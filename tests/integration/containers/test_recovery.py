@@ -72,6 +72,7 @@ def test_a_container_that_ended_while_nobody_watched_is_collected(
     assert node.call("GET", f"/jobs/{job_id}/output") == {"a": 1}
 
 
+@pytest.mark.thorough
 def test_a_notice_outlives_the_job_supervisor_that_has_found_it(
     engine: Engine, node: NodeProcess
 ) -> None:
@@ -84,6 +85,7 @@ def test_a_notice_outlives_the_job_supervisor_that_has_found_it(
     until(lambda: not engine.containers(), 40)
 
 
+@pytest.mark.thorough
 def test_limits_hold_for_a_container_that_goes_on(node: NodeProcess) -> None:
     job_id = running_job(node, timeout="3s")
     kill_supervisor(node)
@@ -109,6 +111,7 @@ def test_output_with_secrets_is_not_kept_and_the_gap_is_marked(
     ]
 
 
+@pytest.mark.thorough
 def test_a_cancel_reaches_a_container_whose_job_supervisor_is_dead(node: NodeProcess) -> None:
     job_id = running_job(node, "trap 'echo bye; exit 0' TERM; echo up; while :; do sleep 0.1; done")
     kill_supervisor(node)
@@ -117,6 +120,7 @@ def test_a_cancel_reaches_a_container_whose_job_supervisor_is_dead(node: NodePro
     assert (job["state"], lines(node, job)) == ("cancelled", ["up", "bye"])
 
 
+@pytest.mark.thorough
 def test_a_job_is_cancelled_whose_job_supervisor_dies_between_signal_and_end(
     engine: Engine, node: NodeProcess
 ) -> None:
@@ -132,6 +136,7 @@ def test_a_job_is_cancelled_whose_job_supervisor_dies_between_signal_and_end(
     assert node.ended(job_id)["state"] == "cancelled"
 
 
+@pytest.mark.thorough
 def test_a_pause_is_noticed(engine: Engine, node: NodeProcess) -> None:
     job_id = running_job(node)
     (name,) = engine.containers()
@@ -144,6 +149,7 @@ def test_a_pause_is_noticed(engine: Engine, node: NodeProcess) -> None:
     until(lambda: not engine.containers())
 
 
+@pytest.mark.thorough
 def test_a_container_that_others_remove_is_lost(engine: Engine, node: NodeProcess) -> None:
     job_id = running_job(node)
     (name,) = engine.containers()
@@ -192,6 +198,7 @@ def has_die_event(engine: Engine, name: str) -> bool:
     return bool(engine.docker("events", "--since=1", f"--until={time.time():.6f}", *filters))
 
 
+@pytest.mark.thorough
 def test_exit_code_255_counts_if_the_engine_saw_the_end(engine: Engine, node: NodeProcess) -> None:
     """An engine says 255 of a container that ended while it was dead itself."""
     runs_on = running_job(node)  # so the engine comes back without a trace of that
@@ -245,6 +252,7 @@ def test_a_container_that_its_engine_has_ended_is_lost_or_requeued(
     assert is_lost(node, unwatched)
 
 
+@pytest.mark.thorough
 def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engine) -> None:
     first, tenth = (f"{name_of(f'attempt/j/0/{n}')}.volume-0" for n in (1, 10))
     for name in (first, tenth):
@@ -255,6 +263,7 @@ def test_a_volume_goes_whose_labels_an_engine_forgot_as_it_stopped(engine: Engin
     engine.docker("volume", "rm", tenth)
 
 
+@pytest.mark.thorough
 def test_a_lost_response_to_the_start_does_not_block_the_output(engine: Engine, tmp_path) -> None:
     """After such an error, the thread inspects the container before it reads any output."""
     key, opened = "attempt/j/0/1", open_engine(engine.host, "owner", tmp_path)
@@ -267,6 +276,7 @@ def test_a_lost_response_to_the_start_does_not_block_the_output(engine: Engine, 
     opened.clear(key)
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(400)  # longer than the campaign waits for a job, so that it can name the job
 def test_jobs_of_all_kinds_end_once_whatever_is_killed(
     engine: Engine, node: NodeProcess, shared: Path
@@ -278,6 +288,7 @@ def test_jobs_of_all_kinds_end_once_whatever_is_killed(
     assert campaign.faults
 
 
+@pytest.mark.thorough
 def test_a_node_with_another_engine_uses_that(tmp_path: Path, engine: Engine) -> None:
     other = tmp_path / "other.sock"
     with running(tmp_path / "data", environment=engine.environment) as node:
@@ -292,6 +303,7 @@ def test_a_node_with_another_engine_uses_that(tmp_path: Path, engine: Engine) ->
         assert node.supervisor_pid(node.data / "containers") != before
 
 
+@pytest.mark.thorough
 def test_a_node_in_an_emptied_directory_first_stops_the_old_containers(
     engine: Engine, tmp_path: Path
 ) -> None:

@@ -18,6 +18,8 @@ from tests.integration.job_files.conftest import work_directories
 from tests.integration.node_process import until
 from tests.support.jobctl import Laptop
 
+pytestmark = pytest.mark.sampled
+
 needs_docker = pytest.mark.skipif(ENGINE == "containerd", reason="CRI can't read an image")
 TRAIN = "mkdir -p model; echo step >> model/w"
 
@@ -73,6 +75,7 @@ def test_a_failed_job_brings_its_results_but_no_packages_or_caches(run, tmp_path
     assert files_in(tmp_path) == ["hf/tuned", "train.sh"]
 
 
+@pytest.mark.thorough
 def test_it_is_fine_if_nothing_changes(node, run):
     said = run("-v", ".:/app", "-w", "/app", script="cat train.sh").err
     assert len(said.splitlines()) == 1 and "train.sh" not in said, said
@@ -80,6 +83,7 @@ def test_it_is_fine_if_nothing_changes(node, run):
     until(lambda: not work_directories(node, job_id))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("mount", [("./out:/app/out", "/"), (".:/app", "/app")])
 def test_a_named_folder_keeps_the_results_that_the_job_had_in_its_volume(run, tmp_path, mount):
     (tmp_path / "out").mkdir()
@@ -89,6 +93,7 @@ def test_a_named_folder_keeps_the_results_that_the_job_had_in_its_volume(run, tm
     assert contents_of(tmp_path / "out") == {"day1": "", "day2": "", "log": "1\n2\n"}
 
 
+@pytest.mark.thorough
 def test_a_later_download_brings_the_changes_of_a_spec_file(node, tmp_path):
     (tmp_path / "jobs/out").mkdir(parents=True)
     spec = {"name": "a", "type": "container", "image": IMAGE, "volumes": ["./out:/o"]}
@@ -118,6 +123,7 @@ def test_an_edit_that_you_made_meanwhile_stays(node, run, tmp_path, shared):
     assert contents_of(tmp_path) == expected
 
 
+@pytest.mark.thorough
 @needs_docker
 @pytest.mark.parametrize("refuser", ["jobctl", "the node"])
 def test_a_resumable_job_continues_where_its_refusal_sends_it(run, tmp_path, refuser):
@@ -137,6 +143,7 @@ def test_a_resumable_job_continues_where_its_refusal_sends_it(run, tmp_path, ref
     assert (tmp_path / "model/w").read_text() == "step\nedited\n"
 
 
+@pytest.mark.thorough
 def test_an_absolute_volume_of_the_laptop_is_copied_as_advised(run, tmp_path):
     warned = run("-v", f"{tmp_path}:/app", "-w", "/app", code=1)
     run(*advised(warned), "-w", "/app")

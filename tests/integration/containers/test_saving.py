@@ -50,6 +50,7 @@ def test_every_line_saves(node, spec) -> None:
     assert [each for each in said if each[1] != ["up", SAVED]] == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("line", "has_checkpoint"),
     [
@@ -66,11 +67,13 @@ def test_ctrl_c_reaches_a_program_that_handles_only_int(node, spec, line, has_ch
     assert cancelled(node, "interrupted", command=argv_of(line), **keys) == ["up", SAVED]
 
 
+@pytest.mark.thorough
 def test_a_shell_below_an_entrypoint_stops_promptly(node, spec) -> None:
     keys = {"entrypoint": ["uv", "run"], "command": ["/bin/sh", "-c", "train fork; echo next"]}
     assert cancelled(node, **keys, **spec) == ["up", SAVED]
 
 
+@pytest.mark.thorough
 def test_a_paused_wrapper_ends_without_its_job_supervisor(node, engine, spec) -> None:
     saver = "trap 'echo saving; sleep 2; exit' TERM; echo up; sleep 600 & wait"
     command = ["env", "sh", "-c", 'sh -c "$0"; sleep 600', saver]
@@ -82,6 +85,7 @@ def test_a_paused_wrapper_ends_without_its_job_supervisor(node, engine, spec) ->
     assert node.ended(job["id"])["state"] == "cancelled"
 
 
+@pytest.mark.thorough
 def test_a_shell_that_signals_itself_ends_promptly(node) -> None:
     job = ended(node, "sleep 1; kill $$", checkpoint={}, kill_grace="10m")
     assert job["reason"] == "signal"

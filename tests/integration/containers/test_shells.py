@@ -33,6 +33,7 @@ def test_a_command_has_pipes_and_the_surroundings_of_its_container(jobctl, job):
     assert ran == (0, f"1234 /tmp b {job}\n".encode(), "")
 
 
+@pytest.mark.thorough
 def test_a_download_from_the_top_of_a_running_container_asks_for_paths(node, jobctl, tmp_path):
     job = running_job(node, "mkdir /out; echo 1 >/out/model; echo up; exec sleep 600")
     download = "job", "download", job, "--folder", "--to", str(tmp_path)
@@ -46,6 +47,7 @@ def test_a_killed_client_hangs_up(jobctl, job):
     check_hang_up(jobctl, job)
 
 
+@pytest.mark.thorough
 def test_a_missing_program_is_named(jobctl, job):
     ran = jobctl("job", "exec", job, "--", "nosuch", stdin=b"")
     assert (ran.code in (126, 127), "nosuch" in ran.err, ran.out) == (True, True, b""), ran
@@ -58,6 +60,7 @@ def test_an_interactive_container_ends_with_its_shell(engine, node, jobctl):
     until(lambda: set(engine.containers()) <= before)
 
 
+@pytest.mark.thorough
 def test_a_command_ends_with_its_container(node, jobctl):
     job = running_job(node, "echo up; exec sleep 600")
     with started(jobctl, "job", "exec", job, "echo up; exec sleep 600") as process:
@@ -66,6 +69,7 @@ def test_a_command_ends_with_its_container(node, jobctl):
         assert b"has ended" in process.stderr.read()
 
 
+@pytest.mark.thorough
 def test_output_that_waits_for_a_slow_reader_outlasts_its_command(jobctl, job):
     fill = "while printf %4096s; do echo >>/dev/shm/blocks; done"
     script = f"echo up; {fill} & sleep 3; kill $!; wait; touch /dev/shm/over"
@@ -76,6 +80,7 @@ def test_output_that_waits_for_a_slow_reader_outlasts_its_command(jobctl, job):
         assert process.wait(WAIT_S) == 0
 
 
+@pytest.mark.thorough
 def test_an_interactive_command_gets_its_grace_period(node, jobctl):
     script = "trap 'sleep 1; echo saved; exit' TERM; echo $JOBD_JOB_ID; sleep 600 & wait"
     with started(jobctl, *RUN, "--", "sh", "-c", script) as process:
@@ -84,6 +89,7 @@ def test_an_interactive_command_gets_its_grace_period(node, jobctl):
         assert node.ended(process.line)["state"] == "cancelled"
 
 
+@pytest.mark.thorough
 def test_a_program_behind_an_interactive_shell_line_gets_the_grace_period(node, jobctl):
     program = "trap 'sleep 3; echo saved; exit' TERM; echo $JOBD_JOB_ID; sleep 600 & wait"
     with started(jobctl, *RUN, "--", "sh", "-c", 'sh -c "$0"; echo next', program) as process:
@@ -92,6 +98,7 @@ def test_a_program_behind_an_interactive_shell_line_gets_the_grace_period(node, 
         assert node.ended(process.line)["state"] == "cancelled"
 
 
+@pytest.mark.thorough
 def test_an_interactive_command_is_killed_after_its_grace_period(node, jobctl):
     script = "trap 'echo no' TERM; echo up; while :; do sleep 0.1; done"
     keys = {"type": "container", "image": IMAGE, "command": ["sh", "-c", script]}

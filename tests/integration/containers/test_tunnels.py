@@ -75,6 +75,7 @@ def test_free_ports_lead_to_their_own_containers_even_after_a_crash(engine, node
     assert "listen on 0.0.0.0" in complaint_about(node, first, 81, capfd)
 
 
+@pytest.mark.thorough
 def test_a_port_that_is_published_on_all_addresses_leads_to_the_container(node):
     job = start(node, ports=["0.0.0.0:8007:7"])
     with forwarded(client_of(node), Listening(job, 7)) as local:

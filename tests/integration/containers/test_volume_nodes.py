@@ -9,6 +9,8 @@ from tests.integration.containers.engines import IMAGE, running_engine
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
+pytestmark = pytest.mark.thorough
+
 
 @pytest.mark.skipif(ENGINE == "containerd", reason="containerd has no volumes of its own")
 def test_a_container_finds_a_volume_that_docker_has_created(engine, tmp_path):

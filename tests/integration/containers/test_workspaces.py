@@ -94,6 +94,7 @@ def test_the_workspace_lies_where_each_run_starts(project, app_image):
     assert project.run(*PLAIN, "ls") == ["code", "log", "src"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("flags", [("-w", "/"), ("-w", "/data/x", "-v", "data:/data")])
 def test_a_directory_that_cannot_be_the_workspace_is_refused(project, flags):
     refused = project.jobctl("run", "--workspace", ".", *PLAIN, *flags, "true")
@@ -101,6 +102,7 @@ def test_a_directory_that_cannot_be_the_workspace_is_refused(project, flags):
     assert "leave out cwd" in refused.err.lower()
 
 
+@pytest.mark.thorough
 @pytest.mark.skipif(ENGINE != "containerd", reason="other engines can read an image")
 def test_containerd_refuses_a_directory_that_it_cannot_fill(project):
     assert "`cwd: /jobd/work`" in project.start(*PLAIN, "-w", "/app", "true", code=1).err
@@ -123,6 +125,7 @@ def test_a_build_of_the_same_folder_brings_back_no_stale_file(project):
     ]
 
 
+@pytest.mark.thorough
 @builds
 def test_an_edit_that_only_the_image_brings_wins_too(project):
     project.write({"Dockerfile": f"{COPY}RUN cat data >made", "data": "1", ".gitignore": "data"})
@@ -135,6 +138,7 @@ def test_an_edit_that_only_the_image_brings_wins_too(project):
     assert "[workspace_files_replaced]" in ran.err
 
 
+@pytest.mark.thorough
 @builds
 def test_a_resumable_build_gets_your_edit_but_no_old_download(project):
     def resume(line: str, *flags: str, code: int = 0) -> Ran:
@@ -157,6 +161,7 @@ def test_a_resumable_build_gets_your_edit_but_no_old_download(project):
     assert ran.text.split() == ["1", "2"]
 
 
+@pytest.mark.thorough
 @builds
 def test_a_build_gets_the_downloads_that_it_needs(project):
     project.write({"Dockerfile": COPY})
@@ -171,6 +176,7 @@ def test_a_build_gets_the_downloads_that_it_needs(project):
 EMBED = "mkdir -p index; cat inbox >>index/all; touch index/$(cat inbox); cat index/all"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("ignored", [variant(""), "index/"])
 @pytest.mark.parametrize("image", [pytest.param(BUILD, marks=builds), PLAIN])
 def test_each_run_adds_to_the_index_that_you_download(project, image, ignored):
@@ -212,6 +218,7 @@ def test_an_interrupted_container_continues_among_its_files(project):
     assert project.run("cat log") == ["1", "2"]
 
 
+@pytest.mark.thorough
 @builds
 def test_a_build_gets_earlier_results_until_its_workspace_has_them(project):
     project.write({"Dockerfile": COPY, ".gitignore": "index/"})
@@ -242,6 +249,7 @@ def as_user(user: str) -> tuple[str, ...]:
 PRIVATE = "mkdir -p out/deep; echo {0} >>out/deep/log; chmod 600 out/deep/log; chmod 700 out/deep"
 
 
+@pytest.mark.thorough
 def test_each_user_continues_with_the_private_files_of_the_one_before(on_any_node):
     project, users = on_any_node, ["", "1234", "", "0", "1234", "5678", "0", ""]
     for n, user in enumerate(users):
@@ -263,6 +271,7 @@ def test_a_command_finds_the_files_of_a_container_with_their_times_and_modes(on_
     assert project.run(f"{show}; chmod 600 out/deep/log") == before.split()
 
 
+@pytest.mark.thorough
 def test_you_can_edit_download_and_delete_what_another_user_has_written(on_any_node):
     project, user = on_any_node, as_user("1234")
     project.run(*user, f"{PRIVATE.format(1)}; cp -a out more; cp -a out rest")
@@ -276,6 +285,7 @@ def test_you_can_edit_download_and_delete_what_another_user_has_written(on_any_n
     until(lambda: not folder.exists() and not list(folder.parent.glob(".trash/*")))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_root", [variant(True), False])
 def test_the_files_of_another_user_move_and_stay_writable(engine, tmp_path, is_root):
     with (
@@ -323,6 +333,7 @@ def test_datasets_secrets_volumes_and_artifacts_come_and_go(project, app_image, 
     assert project.run("ls cache") == []
 
 
+@pytest.mark.thorough
 @builds
 def test_a_resume_gets_your_edits_and_a_retry_its_own_files(project):
     project.write({"Dockerfile": COPY, "code": "1\n"})
@@ -338,6 +349,7 @@ def test_a_resume_gets_your_edits_and_a_retry_its_own_files(project):
     assert project.run("cat log") == ["1", "2", "3", "4", "5", "5", "1"]
 
 
+@pytest.mark.thorough
 def test_queued_runs_of_both_types_take_turns(project):
     for n, image in enumerate([PLAIN, (), PLAIN]):
         project.write({"code": f"{n}\n"})

@@ -1,5 +1,9 @@
 """A backfill can be cancelled while its controller is starting jobs as fast as it can."""
 
+import pytest
+
+pytestmark = pytest.mark.thorough
+
 
 def test_a_cancel_stops_a_backfill_that_starts_all_of_its_jobs_at_once(node):
     spec = {"name": "mail", "type": "command", "shell": "sleep 60"}

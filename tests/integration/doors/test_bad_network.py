@@ -17,7 +17,7 @@ from tests.integration.doors.bad_network import FAULTS, BadNetwork
 from tests.integration.node_process import until
 from tests.support.forking.commands import forked
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 UPLOAD, SUBMIT, FOLLOW = b"POST /api/v1/filesets", b"POST /api/v1/jobs ", b"/logs/stream"
 RESULTS, JOB, DOWNLOAD = b"/results", b"GET /api/v1/jobs/", b"/chunks?task"

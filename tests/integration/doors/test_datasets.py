@@ -90,6 +90,7 @@ def test_all_steps_and_reruns_of_a_run_see_the_same_contents(node, client, push,
     assert client.runs.wait(again).state == "succeeded"
 
 
+@pytest.mark.thorough
 def test_a_job_explains_that_it_waits_for_unpacking(node, push, tmp_path):
     push(text := "word" * 50_000)
     succeeded(node, node.submit(shell="true", files=WORDS))
@@ -103,6 +104,7 @@ def test_a_job_explains_that_it_waits_for_unpacking(node, push, tmp_path):
     succeeded(node, job_id)
 
 
+@pytest.mark.thorough
 def test_a_mistyped_command_leaves_no_scan_for_the_next_start(node, push):
     users = node.data / "trees" / push("untouched").set / "users"
     assert node.ended(node.submit(cmd="no-such-program", files=WORDS))["reason"] == "spawn"
@@ -129,6 +131,7 @@ def test_artifacts_become_a_dataset_for_a_python_job(node, client, tmp_path):
     assert (ran.code, ran.out.strip()) == (0, b"tuned"), ran.err
 
 
+@pytest.mark.thorough
 def test_a_dataset_has_every_task_of_a_fan_out(node, client, tmp_path):
     made = succeeded(node, node.submit(shell="echo $JOBD_TASK_INDEX >n", artifacts=["n"], tasks=2))
     assert "2 files" in Laptop(node, tmp_path)("dataset", "create", "all", "--job", made).err
@@ -136,6 +139,7 @@ def test_a_dataset_has_every_task_of_a_fan_out(node, client, tmp_path):
     assert client.datasets.create("all", made, task=1).files == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("fan_out", [{"parallelism": 1, "fail_fast": True}, {"fail_fast": False}])
 def test_a_dataset_says_how_many_tasks_it_lacks(node, tmp_path, fan_out):
     """The second task doesn't start, or writes nothing."""

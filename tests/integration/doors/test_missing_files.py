@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 _FILES = {
     "hello.py": "import helper\nprint(helper.WORD)",

@@ -24,7 +24,7 @@ from jobd.node.processes import history_process
 from jobd.node.processes.supervisor_port import ReconnectingPort
 from tests.integration.supervisor.node import Node
 
-pytestmark = pytest.mark.real_starts
+pytestmark = [pytest.mark.real_starts, pytest.mark.thorough]
 
 
 @pytest.fixture

@@ -27,6 +27,7 @@ async def run(): return await jobd.get_server(Model, "model").who()
 )
 
 
+@pytest.mark.thorough
 def test_a_map_and_a_job_wait_through_a_pause_and_other_calls_do_not(machine, tmp_path, caplog):
     machine.set(RTX_4090)
     with running(tmp_path / "node", environment=machine.environment) as node, as_default(node):

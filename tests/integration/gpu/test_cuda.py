@@ -33,6 +33,7 @@ def test_cuda_is_checked_after_a_sleep_and_until_it_is_repaired(check, machine, 
     assert check.problem() is None
 
 
+@pytest.mark.thorough
 def test_a_hanging_check_stops_no_measurement_and_is_replaced(check, machine, monkeypatch):
     machine.set(RTX_4090, cuInit=-1)
     for name, seconds in {"_FIRST_S": 0.5, "_SLOW_S": 1, "_HUNG_S": 1}.items():

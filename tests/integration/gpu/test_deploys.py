@@ -5,11 +5,15 @@ from __future__ import annotations
 import os
 from contextlib import ExitStack
 
+import pytest
+
 from tests.integration.access.conftest import public_node
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.tunnels.forwards import on_machine
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090
+
+pytestmark = pytest.mark.thorough
 
 _APP = """\
 import os, time, jobd

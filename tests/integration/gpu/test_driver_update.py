@@ -54,6 +54,7 @@ def test_the_card_comes_back_and_each_job_runs_once_in_its_turn(node, machine, t
     assert ran.read_text().split() == ["a", "b"] and len(events(node, "ready")) == 1
 
 
+@pytest.mark.thorough
 def test_an_idle_card_and_warm_calls_cause_no_checks_and_a_queue_shares_them(node, machine):
     def call():
         code = "import os\ndef run(): return os.getpid()"
@@ -72,6 +73,7 @@ def test_an_idle_card_and_warm_calls_cause_no_checks_and_a_queue_shares_them(nod
     assert inits(machine) == before + 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("knows_its_card", [True, False])
 def test_a_node_that_starts_in_that_state_names_the_cause(machine, tmp_path, knows_its_card):
     install_cuda(machine)

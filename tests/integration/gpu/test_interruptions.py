@@ -89,6 +89,7 @@ def test_a_paused_run_ends_and_the_runs_behind_it_wait_for_you(pc):
     assert pc.jobctl("logs", judging).text == "start\nstart\n"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("flags", [["--resumable"], ["--checkpoint"], ["--retry", "1"]])
 def test_a_run_that_allows_it_starts_again_among_its_files(pc, flags):
     asking = pc.start("--workspace", ".", *flags)
@@ -112,6 +113,7 @@ def test_a_run_has_a_minute_to_save_in_its_checkpoint_and_a_repeat_allows_no_mor
     assert "checkpoint" not in pc.node.job(pc.node.job(first)["resumed_by"])["spec"]
 
 
+@pytest.mark.thorough
 def test_a_job_that_is_still_installing_its_packages_returns_to_the_queue(pc):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         Path("requirements.txt").write_text("birds")
@@ -168,6 +170,7 @@ def run(go):
 """
 
 
+@pytest.mark.thorough
 def test_the_wait_lets_a_job_make_its_calls_and_ends_by_itself_without_its_terminal(pc):
     Path("top.py").write_text(_AWAITING)
     spec = {"name": "top", "type": "python", "module": "top.py", "function": "run"}
@@ -189,6 +192,7 @@ def test_the_wait_lets_a_job_make_its_calls_and_ends_by_itself_without_its_termi
     assert pc.node.job(top)["state"] == "succeeded"
 
 
+@pytest.mark.thorough
 def test_ctrl_c_during_the_wait_calls_the_pause_off(pc, monkeypatch):
     asking = pc.start()
     pressing = SimpleNamespace(sleep=lambda _: signal.default_int_handler(signal.SIGINT, None))
@@ -199,6 +203,7 @@ def test_ctrl_c_during_the_wait_calls_the_pause_off(pc, monkeypatch):
     assert pc.node.job(asking)["state"] == "running"
 
 
+@pytest.mark.thorough
 def test_a_terminal_can_stop_them_at_once_and_asks_nothing_about_jobs_that_come_back(pc):
     asking = pc.start()
     with answering("stop"):
@@ -230,6 +235,7 @@ def test_a_call_in_a_reused_worker_runs_again_only_if_it_is_idempotent(pc, tmp_p
     assert lines.read_text() == "start\n" * (1 + idempotent)
 
 
+@pytest.mark.thorough
 def test_the_caller_of_a_function_and_of_a_map_hears_of_the_interruption(pc, tmp_path):
     lines = tmp_path / "lines"
     function = note_start.options(resources={"gpu": 1})

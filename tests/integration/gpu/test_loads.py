@@ -102,6 +102,7 @@ _PACKAGE = {"store/__init__.py": "", "store/words.py": "", "store/cases.json": "
 _PROJECT = {"pyproject.toml": "[project]\nname = 'store'\nversion = '1'\n", "words.py": ""}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("files", "settings"),
     [
@@ -128,6 +129,7 @@ def test_all_ways_to_call_a_function_share_its_worker(shop, files, settings):
     assert shop.starts("embed") == (1, None)
 
 
+@pytest.mark.thorough
 def test_each_reload_is_explained_and_counted(shop):
     more = (
         f"@app.job(reuse=True, {_WHOLE_GPU}, environment={{'A': '1'}}, idle='1s')\n"
@@ -169,6 +171,7 @@ def test_each_reload_is_explained_and_counted(shop):
     assert shop.starts("embed") == (0, None)
 
 
+@pytest.mark.thorough
 def test_a_rollback_is_not_explained_by_the_earlier_end_of_its_code(shop):
     for more in ("", "# the next version"):
         shop.deploy(module="store.tasks", app="files=['store']", more=more)
@@ -188,6 +191,7 @@ def spawn(): os.spawnlp(os.P_NOWAIT, "sleep", "sleep", "0.5")
 """
 
 
+@pytest.mark.thorough
 def test_a_load_that_does_not_outlast_its_call_gets_a_remedy(shop):
     shop.deploy(f"{_WHOLE_GPU}, timeout='1s'", load_s=60, more=_LOADERS)
     assert "choose a `timeout`" in shop.node.ended(shop.submit())["detail"]
@@ -201,6 +205,7 @@ def test_a_load_that_does_not_outlast_its_call_gets_a_remedy(shop):
     assert "choose a `timeout`" in in_used_worker["detail"]
 
 
+@pytest.mark.thorough
 def test_a_backlog_of_short_calls_does_not_fill_the_gpu_with_workers(shop):
     shop.deploy(_SHARE, load_s=3)
     calls = [shop.submit() for _ in range(12)]
@@ -210,6 +215,7 @@ def test_a_backlog_of_short_calls_does_not_fill_the_gpu_with_workers(shop):
     assert shop.loads <= 2
 
 
+@pytest.mark.thorough
 def test_a_call_does_not_wait_for_the_first_call_that_awaits_it(shop):
     shop.deploy(_SHARE, more=f"@app.job(reuse=True, {_SHARE})\ndef outer(): return plain()")
     began = time.monotonic()
@@ -217,6 +223,7 @@ def test_a_call_does_not_wait_for_the_first_call_that_awaits_it(shop):
     assert time.monotonic() - began < GPU_WORKER_WARM_UP_S
 
 
+@pytest.mark.thorough
 def test_a_worker_with_a_long_idle_time_keeps_its_job_supervisor(tmp_path, machine):
     unstarted = NodeProcess(tmp_path / "node")
     unstarted.lower(SUPERVISOR_IDLE_S=1)
@@ -237,6 +244,7 @@ time.time = lambda: time.time_ns() / 10**9
 """
 
 
+@pytest.mark.thorough
 def test_a_worker_outlasts_the_steps_of_a_clock(tmp_path, machine):
     (gained := tmp_path / "gained").touch()
     unstarted = NodeProcess(tmp_path / "node").patch(_STEPPED_CLOCK.format(file=str(gained)))

@@ -30,6 +30,8 @@ from tests.support.nvml.profiles import (
     Program,
 )
 
+pytestmark = pytest.mark.sampled
+
 MINUTE = 60
 LARGE_GAME = GAME._replace(memory_bytes=20 * GIB)  # a large share of 120 GiB, too
 OLLAMA = Program(3001, "ollama", 6 * GIB, 95)

@@ -33,6 +33,7 @@ def test_the_saved_answers_are_replayed(tmp_path, monkeypatch) -> None:
     ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("failure", "summary"), [("crash", "the recording failed"), ("hang", "stopped responding")]
 )
@@ -54,6 +55,7 @@ def test_a_driver_that_fails_leaves_the_answers_until_then(
     assert "card0.name NVIDIA GeForce RTX 4090\n" in file.read_text()
 
 
+@pytest.mark.thorough
 def test_a_recording_needs_a_driver_and_a_writable_file(machine, tmp_path) -> None:
     with pytest.raises(NotFound, match="no NVIDIA driver"):
         gpu_recording.save_recording(tmp_path / "gpu.txt", {})

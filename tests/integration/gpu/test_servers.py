@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+import pytest
+
 from tests.integration.node_process import running, until
 from tests.integration.servers.servers import Server
 from tests.support.nvml.machine import GIB, RTX_4090, Machine
@@ -32,6 +34,7 @@ def test_an_idle_server_gives_way_to_a_training_job_and_to_a_pause(
         model.delete()
 
 
+@pytest.mark.thorough
 def test_a_server_that_computes_after_its_response_keeps_its_gpu(
     machine: Machine, tmp_path: Path
 ) -> None:

@@ -60,6 +60,7 @@ def test_a_voter_shows_the_use_on_a_worker(machine: Machine, tmp_path: Path) -> 
         assert b"peak 14 GiB" in jobctl("get", job_id).out
 
 
+@pytest.mark.thorough
 def test_jobctl_warns_about_a_job_that_does_not_use_its_gpu(
     machine: Machine, tmp_path: Path
 ) -> None:

@@ -85,6 +85,7 @@ def test_calls_share_a_worker_until_another_tenant_needs_the_gpu(node, machine, 
     until(lambda: is_gone(pid))
 
 
+@pytest.mark.thorough
 def test_a_worker_is_no_game_before_or_after_a_crash_of_its_node(node, machine, tmp_path):
     pid = call(node)["pid"]
     use(machine, pid)
@@ -104,6 +105,7 @@ def test_a_worker_is_no_game_before_or_after_a_crash_of_its_node(node, machine, 
     until(lambda: is_gone(pid))
 
 
+@pytest.mark.thorough
 def test_an_apps_functions_share_a_worker_until_the_next_deploy(node, tmp_path):
     (package := tmp_path / "shop").mkdir()
     for name, code in {"__init__": "", "tasks": _APP, "more": _MORE}.items():
@@ -117,6 +119,7 @@ def test_an_apps_functions_share_a_worker_until_the_next_deploy(node, tmp_path):
     until(lambda: is_gone(pid))
 
 
+@pytest.mark.thorough
 def test_a_call_can_be_cancelled_while_the_worker_that_it_replaces_exits(node):
     pid = call(node, _CODE.replace("sleep, 1", "sleep, 4"))["pid"]
     waiting = submit(node)
@@ -134,6 +137,7 @@ def test_a_worker_outlives_an_exception_unless_that_may_have_damaged_it(node):
         assert (call(node, code) == pid) is is_kept
 
 
+@pytest.mark.thorough
 def test_an_idempotent_call_repeats_after_a_sigterm_to_all_processes(node, tmp_path):
     keys = {"reuse": True, "resources": {"gpu": 1}, "idempotent": True}
     code = (

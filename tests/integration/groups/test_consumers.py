@@ -129,6 +129,7 @@ def test_members_come_and_go_and_each_record_is_processed_once(
         assert [data for partition, data in seen if partition == number] == list(range(end))
 
 
+@pytest.mark.thorough
 def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
     topic: Topic, client: Client, node: NodeProcess
 ) -> None:
@@ -143,6 +144,7 @@ def test_a_slow_consumer_keeps_its_partitions_until_it_is_killed(
     Progress(node, topic.name, "g").check()
 
 
+@pytest.mark.thorough
 def test_a_longer_timeout_outlasts_a_freeze(topic: Topic, node: NodeProcess, capfd) -> None:
     topic.produce(1)
     with busy(node, topic, timeout_s=60) as frozen:
@@ -153,6 +155,7 @@ def test_a_longer_timeout_outlasts_a_freeze(topic: Topic, node: NodeProcess, cap
     assert "[lost_membership]" not in capfd.readouterr().err
 
 
+@pytest.mark.thorough
 def test_a_consumer_that_was_frozen_is_fenced(
     topic: Topic, client: Client, node: NodeProcess, capfd
 ) -> None:

@@ -62,6 +62,7 @@ def test_a_history_that_is_killed_again_and_again_has_every_job_once(node: NodeP
     assert_once(node.data, jobs)
 
 
+@pytest.mark.thorough
 def test_a_history_that_hangs_is_replaced_and_the_node_goes_on(node: NodeProcess) -> None:
     node.start()
     jobs = [node.submit(cmd="true")]
@@ -97,6 +98,7 @@ def state_of(pid: int) -> str:
         return "Z"
 
 
+@pytest.mark.thorough
 def test_jobs_and_screens_leave_it_alone_until_a_query_needs_it(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path / "data")
     try:

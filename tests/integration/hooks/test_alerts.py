@@ -79,6 +79,7 @@ def test_a_chat_gets_the_log_as_code_and_its_error_hides_the_token() -> None:
     assert (text.count("```"), "@all" in text) == (2, False)
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("ALERT_SEND_S")
 def test_a_message_that_takes_too_long_fails(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "ALERT_SEND_S", 0)
@@ -86,6 +87,7 @@ def test_a_message_that_takes_too_long_fails(monkeypatch: pytest.MonkeyPatch) ->
         assert "ALERT_SEND_S" in send(mailbox.url)
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("ALERT_ANSWER_S")
 @pytest.mark.parametrize(("query", "failure"), [("", ""), ("?rto=0.5", UNANSWERED)])
 def test_a_late_response_is_awaited_up_to_the_limit(query: str, failure: str) -> None:
@@ -98,12 +100,14 @@ def test_a_late_response_is_awaited_up_to_the_limit(query: str, failure: str) ->
         assert send(receiver.url.replace("http", "json") + query, "127.0.0.1/32") == failure
 
 
+@pytest.mark.thorough
 def test_a_mail_without_a_response_is_unconfirmed() -> None:
     with receiving_mail() as mailbox:
         mailbox.delay_s = 3
         assert attempt(mailbox.url + "&rto=1").is_unconfirmed
 
 
+@pytest.mark.thorough
 def test_a_sender_that_has_overslept_sends_nothing() -> None:
     with receiving_mail() as mailbox:
         result = attempt(mailbox.url, until_s=time.time())

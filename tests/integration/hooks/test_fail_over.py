@@ -12,6 +12,8 @@ from tests.integration.cluster.three import Three, three
 from tests.integration.hooks.receiver import receiving
 from tests.integration.node_process import NodeProcess, Refused, until
 
+pytestmark = pytest.mark.sampled
+
 EVENTS = 24
 SETTINGS = {
     "HOOKS__ALLOWED_NETWORKS": "127.0.0.1/32",

@@ -12,6 +12,8 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.tunnels.forwards import on_machine
 from tests.support.jobctl import Jobctl
 
+pytestmark = pytest.mark.sampled
+
 CODE = "[started_over]"
 TRAINING = """
 for epoch in $(seq {first} 15); do echo "epoch $epoch/100"; echo $epoch > saved; done

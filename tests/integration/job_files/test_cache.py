@@ -7,6 +7,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from tests.integration.job_files.conftest import artifacts, fetch, succeeded, upload
 from tests.integration.node_process import until
 from tests.support.forking.commands import forked
@@ -101,6 +103,7 @@ def test_deleting_a_job_deletes_its_cached_result(node):
     assert node.ended(node.submit(**spec))["attempt"] == 1
 
 
+@pytest.mark.thorough
 def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     flags = ("--name=copy", "--cache=1h", "--send=in", "--get=out", "--get=absent")
@@ -113,6 +116,7 @@ def test_jobctl_downloads_the_files_of_a_hit_and_says_where_its_log_is(node, tmp
     assert "no log, because it reused the cached result of job" in said
 
 
+@pytest.mark.thorough
 def test_no_cache_replaces_the_result_of_a_spec_file(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     spec = cached(f"{RANDOM} >$JOBD_OUTPUT", name="draw")
@@ -125,6 +129,7 @@ def test_no_cache_replaces_the_result_of_a_spec_file(node, tmp_path):
     assert drawn() != drawn("--no-cache") == drawn()
 
 
+@pytest.mark.thorough
 def test_jobctl_sends_the_program_of_a_cached_step_and_marks_the_hit(node, tmp_path):
     jobctl = Jobctl(node.data, tmp_path)
     step = {"type": "command", "cmd": "./check.sh", "cache": "1h"}

@@ -38,6 +38,7 @@ def test_steps_on_different_nodes_pass_files_and_any_node_serves_the_result(thre
     assert artifacts(three.nodes[3], steps["test"]["job"]) == {"both": LARGE * 2}
 
 
+@pytest.mark.thorough
 def test_a_finished_project_moves_and_gets_the_volume_of_each_node(three, tmp_path):
     need_isolation()  # which gives each node a home of its own
     project = Project(three.nodes[1], tmp_path)
@@ -47,6 +48,7 @@ def test_a_finished_project_moves_and_gets_the_volume_of_each_node(three, tmp_pa
     assert project.jobctl("run --resume moving --node n4").text.split() == ["3", "2"]
 
 
+@pytest.mark.thorough
 def test_any_node_reuses_a_result_that_a_worker_has_cached(three):
     spec = command("date +%N >n", artifacts=["n"], placement={"node": "n4"}, cache="1h")
     first = succeeded(three.nodes[2], three.nodes[1].submit(**spec))

@@ -158,6 +158,7 @@ def jobctl(node, tmp_path, monkeypatch, capfdbinary):
     return InProcess(capfdbinary)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("case", CASES, ids=", ".join)
 def test_a_download_destroys_nothing_and_replaces_a_run(case, node, tmp_path, jobctl, caplog):
     caplog.set_level("INFO", "jobd.client")
@@ -211,6 +212,7 @@ def set_aside():
     return sorted(path.split("/", 1)[1] for path in files_in(Path(".jobd-replaced")) if "/" in path)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("client", ["--get", "download", "Python"])
 @pytest.mark.parametrize("sending", ["--send=.", "--workspace=."])
 def test_a_shorter_run_leaves_only_its_own_files_and_yours(jobctl, node, sending, client):

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.integration.job_files.project import Project
+
+pytestmark = pytest.mark.thorough
 
 
 def test_a_resume_names_the_newer_job_that_has_not_finished(node, tmp_path):

@@ -51,6 +51,7 @@ def take_the_last_byte(disk):
     assert not shutil.disk_usage(disk).free
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("results", [(), ("--get", "ckpt")])
 def test_a_full_worker_names_the_line_after_which_the_waiting_run_starts(
     voter_and_worker, tmp_path, results
@@ -111,6 +112,7 @@ def test_artifacts_that_can_never_be_stored_block_no_workspace(tmp_path):
     assert (tmp_path / "birds/out/1").exists()
 
 
+@pytest.mark.thorough
 def test_a_read_only_lone_node_frees_space_by_the_line_of_its_alert(disk, tmp_path):
     with receiving() as phone, running(disk / "data", environment=ALERTS) as node:
         jobctl = laptop(node, tmp_path)
@@ -129,6 +131,7 @@ def test_a_read_only_lone_node_frees_space_by_the_line_of_its_alert(disk, tmp_pa
         run(jobctl, "test ! -e ckpt/epoch0.pt -a -e ckpt/epoch5.pt")
 
 
+@pytest.mark.thorough
 def test_a_low_disk_needs_attention_until_you_delete_something(disk, tmp_path):
     with running(disk / "data") as node:
         jobctl = laptop(node, tmp_path)
@@ -140,6 +143,7 @@ def test_a_low_disk_needs_attention_until_you_delete_something(disk, tmp_path):
         until(lambda: "disk" not in jobctl("status").both)
 
 
+@pytest.mark.thorough
 def test_a_run_that_ends_with_no_byte_free_does_not_block_the_deletion(disk, tmp_path):
     with running(disk / "data") as node:
         jobctl = laptop(node, tmp_path)
@@ -155,6 +159,7 @@ def test_a_run_that_ends_with_no_byte_free_does_not_block_the_deletion(disk, tmp
         assert node.ended(job_id)["state"] == "failed"
 
 
+@pytest.mark.thorough
 def test_a_run_whose_files_no_longer_fit_names_the_line(disk, tmp_path):
     with running(disk / "data") as node:
         jobctl = laptop(node, tmp_path)

@@ -7,7 +7,7 @@ import pytest
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 OPTIONAL = "--set=ignore=[unmatched_artifacts]"
 

@@ -31,6 +31,7 @@ def test_sent_files_follow_the_umask_but_secrets_stay_private(node, keys, umask,
     assert found.split() == ["700", "600", *modes.split()]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("keys", [{}, {"checkpoint": {"folder": True}}])
 @pytest.mark.parametrize(("umask", "page"), [(None, "644"), ("077", "600")])
 def test_a_published_site_follows_the_umask_and_a_key_stays_private(

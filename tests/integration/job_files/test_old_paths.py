@@ -11,7 +11,7 @@ from tests.integration.job_files.conftest import succeeded
 from tests.integration.job_files.project import Project
 from tests.integration.node_process import until
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 # Like MLflow, it stores an absolute path in a file that comes back and is sent again.
 _TRACK = """

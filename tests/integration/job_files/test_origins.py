@@ -62,6 +62,7 @@ def test_make_decides_as_in_a_shell_and_sees_the_changes_of_a_resume(node, top):
     assert artifacts(node, second) == {"model/w": b"from a backup"}
 
 
+@pytest.mark.thorough
 def test_jobs_schedules_and_steps_of_the_library_get_times_and_an_origin(node, client, top):
     jobs = [client.submit(STAT | {"name": "one"}).id]
     jobs += [each.id for each in client.submit_many([STAT | {"name": "batch"}])]
@@ -83,6 +84,7 @@ def test_origins_and_times_count_for_no_cache_key(node, client, top):
     assert output(node, client.submit(STAT | {"name": "uncached"}).id) > 10**9
 
 
+@pytest.mark.thorough
 def test_origins_and_times_count_for_no_reuse_of_a_worker(node, client, top):
     spec = {"name": "pid", "type": "python", "function": "getpid", "reuse": True, "files": ["."]}
     spec["code"] = "from os import getpid"
@@ -91,6 +93,7 @@ def test_origins_and_times_count_for_no_reuse_of_a_worker(node, client, top):
     assert output(node, client.submit(spec).id) == pid
 
 
+@pytest.mark.thorough
 def test_origins_and_times_count_for_no_version_of_an_app(node, client, top):
     code = "import jobd\napp = jobd.App('timed', project=True)\n@app.job\ndef f(): ..."
     write(top, {"timed.py": code, "requirements.txt": ""})
@@ -101,6 +104,7 @@ def test_origins_and_times_count_for_no_version_of_an_app(node, client, top):
     node.call("DELETE", "/apps/timed")
 
 
+@pytest.mark.thorough
 def test_a_virtual_environment_is_not_among_the_files_that_a_job_left(node):
     shell = "mkdir .venv; echo large > .venv/torch; touch model"
     job_id = succeeded(node, node.submit(type="command", shell=shell, checkpoint={"folder": True}))

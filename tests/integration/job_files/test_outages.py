@@ -31,6 +31,7 @@ def pc(tmp_path_factory):
         yield node
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("outage", [outages.shut_down, outages.cut_power, outages.kill_supervisors])
 def test_the_files_of_a_long_job_outlast_an_outage(pc, outage):
     specs = [program | keys for program in (COMMAND, FUNCTION) for keys in outages.variants(pc)]

@@ -79,6 +79,7 @@ def test_your_own_file_is_set_aside_without_a_warning(jobctl, node, tmp_path, ca
         assert "your version is now in .jobd-replaced/" in said and "warning" not in said.lower()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("is_detached", [False, True])
 def test_a_folder_takes_the_place_of_a_downloaded_link(jobctl, tmp_path, is_detached):
     first = "mkdir -p out/1; echo first >out/1/w; ln -s 1 out/best"

@@ -91,6 +91,7 @@ def test_a_model_goes_from_the_bucket_through_two_jobs_and_back(node, s3):
     }
 
 
+@pytest.mark.thorough
 def test_an_object_without_a_digest_is_downloaded_for_each_job(node, s3):
     for version in (b"old", b"new"):
         s3.put_object(Bucket=BUCKET, Key="latest", Body=version)
@@ -98,12 +99,14 @@ def test_an_object_without_a_digest_is_downloaded_for_each_job(node, s3):
         assert artifacts(node, succeeded(node, job)) == {"latest": version}
 
 
+@pytest.mark.thorough
 def test_each_task_of_a_fan_out_has_its_own_folder(node, s3):
     job = node.submit(shell="echo $JOBD_TASK_INDEX > n", tasks=2, artifacts=upload("n", "tasks/"))
     succeeded(node, job)
     assert objects(s3, "tasks/") == {"0/n": b"0\n", "1/n": b"1\n"}
 
 
+@pytest.mark.thorough
 def test_each_run_can_have_a_folder_with_its_date_and_its_job(node, s3):
     to = upload("n", "nights/$JOBD_DATE/job-${JOBD_JOB_ID}/")
     spec = {"shell": "printf $JOBD_DATE/job-$JOBD_JOB_ID/n > n", "artifacts": to}
@@ -114,6 +117,7 @@ def test_each_run_can_have_a_folder_with_its_date_and_its_job(node, s3):
     assert list(found) == [data.decode() for data in found.values()]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("script", "is_uploaded"), [("touch n", True), ("true", False), ("touch n; false", False)]
 )
@@ -190,6 +194,7 @@ def test_an_interrupted_upload_leaves_no_parts(server, s3):
     assert objects(s3, "half/") == {}
 
 
+@pytest.mark.thorough
 def test_a_job_with_nothing_for_its_bucket_fails_and_uploads_nothing(node, s3):
     wanted = [*upload("model/", "night/"), *upload("log", "night/")]
     job = node.ended(node.submit(shell="mkdir model; touch log", artifacts=wanted))

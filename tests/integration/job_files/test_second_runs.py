@@ -87,6 +87,7 @@ def test_a_node_may_crash_at_either_rename_and_catches_up_on_older_folders(tmp_p
         node.end()
 
 
+@pytest.mark.thorough
 def test_a_name_resumes_the_newest_job_that_has_saved_something(project):
     project.write({"train.py": _TRAIN + "; exit(1)"})
     for _ in range(2):
@@ -106,6 +107,7 @@ def test_a_name_resumes_the_newest_job_that_has_saved_something(project):
     assert project.run("--resume train").text.split() == ["epoch", "epoch"]
 
 
+@pytest.mark.thorough
 def test_typos_never_fill_the_disk_and_can_still_be_resumed(tmp_path):
     with mounted_disk(tmp_path / "disk", 400) as disk, running(disk / "data") as node:
         project = Project(node, tmp_path)
@@ -124,6 +126,7 @@ def test_typos_never_fill_the_disk_and_can_still_be_resumed(tmp_path):
         assert project.run(f"--resume {typos[0]}").text.split() == ["epoch"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("command", "kind"), [("true", "folder"), ("touch w", "checkpoint")])
 def test_all_commands_give_a_folder_the_same_kind_and_date(project, command, kind):
     project.jobctl(f"run --send . --resumable --get w '{command}; false'", code=1)

@@ -86,12 +86,14 @@ def test_a_large_file_arrives_whole_and_replaces_no_local_file(jobctl, training,
     assert (tmp_path / "a/b/sum").read_text().startswith(digest)
 
 
+@pytest.mark.thorough
 def test_a_file_that_is_not_there_yet_is_no_reason_for_a_hold(jobctl, training, tmp_path):
     ran = jobctl("job", "download", training, "--folder", "model/final")
     assert ran.code and "has written no model/final" in ran.err and "hold" not in ran.err
     assert "contain no final" in jobctl("job", "download", training, "sum", "final").err
 
 
+@pytest.mark.thorough
 def test_a_job_without_tar_says_so(node, jobctl, tmp_path_factory, tmp_path):
     programs = tmp_path_factory.mktemp("programs")
     for name in ("sh", "find", "stat", "head", "sleep"):
@@ -105,6 +107,7 @@ def test_a_job_without_tar_says_so(node, jobctl, tmp_path_factory, tmp_path):
     assert ran.code and "tar: not found" in ran.err and not local(tmp_path)
 
 
+@pytest.mark.thorough
 def test_a_job_with_event_files_gets_a_line_that_fetches_them(jobctl, tmp_path):
     shell = f"mkdir -p runs/1; touch {EVENTS}; for n in $(seq 9); do echo large > $n.pt; done"
     jobctl("run", "--name", "charted", "--resumable", shell, code=0)
@@ -132,6 +135,7 @@ def test_a_name_brings_this_folders_model_beside_the_sent_files(node, jobctl, tm
     assert "no job has" in jobctl("run", "--from-job", "typo", "true").err
 
 
+@pytest.mark.thorough
 def test_node_disk_names_jobs_and_caches_and_prune_takes_a_cache_only_by_name(node, jobctl):
     cache = node.data / "isolated/home/.cache/huggingface"
     write(cache, {"hub/weights": "w" * 2**21})
@@ -146,6 +150,7 @@ def test_node_disk_names_jobs_and_caches_and_prune_takes_a_cache_only_by_name(no
     assert not cache.exists()
 
 
+@pytest.mark.thorough
 def test_starting_from_a_cancelled_job_without_artifacts_names_its_folder(jobctl, node):
     keys = {"artifacts": ["model"], "checkpoint": {"folder": True}}
     job_id = node.submit(name="stopped", shell="echo 1 > ckpt; echo up; exec sleep 600", **keys)
@@ -156,6 +161,7 @@ def test_starting_from_a_cancelled_job_without_artifacts_names_its_folder(jobctl
     assert ran.code and f"`jobctl job download {job_id} --folder`" in " ".join(ran.err.split()), ran
 
 
+@pytest.mark.thorough
 def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp_path):
     def night(shell, **more):
         job_id = node.submit(name="nightly", shell=shell, artifacts=["backup"], **more)
@@ -178,6 +184,7 @@ def test_a_download_after_a_failed_night_names_the_last_backup(jobctl, node, tmp
         assert "no artifacts" not in jobctl("job", "download", partly, code=0).err
 
 
+@pytest.mark.thorough
 def test_a_comparison_names_the_files_that_were_edited(jobctl, tmp_path):
     jobs = []
     for rate in ("0.1", "0.02"):
@@ -187,6 +194,7 @@ def test_a_comparison_names_the_files_that_were_edited(jobctl, tmp_path):
     assert first.endswith("v1") and second.endswith("v2: train.py")
 
 
+@pytest.mark.thorough
 def test_a_command_finds_my_output_folder_and_may_create_its_own_twice(jobctl, tmp_path):
     (tmp_path / "mine").mkdir()
     for _ in range(2):

@@ -112,6 +112,7 @@ def test_downloads_are_not_sent_back_but_an_undone_change_is(project, tmp_path):
     assert project.run("cat model table").text == "2\noriginal"
 
 
+@pytest.mark.thorough
 def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(project):
     project.run("echo 1 >model; ln -s old best", "--get", "model", "--get", "best")
     project.run("echo 2 >model; ln -sfn new best")
@@ -125,6 +126,7 @@ def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(proje
     assert project.run("cat model").text == "1\n"
 
 
+@pytest.mark.thorough
 def test_a_download_never_changes_which_workspace_a_folder_has(project):
     project.run("true")
     workspace_id = project.id
@@ -142,6 +144,7 @@ def test_a_download_brings_the_changes_and_the_deletions(project):
     assert [path.read_text() for path in Path().glob(".jobd-replaced/*/out/old/best")] == ["9\n"]
 
 
+@pytest.mark.thorough
 def test_the_folder_of_a_deleted_download_is_not_sent_back_empty(project):
     project.run("mkdir -p out/step-1; echo 1 >out/step-1/weights", "--get", "out")
     project.run("mv out/step-1 out/step-2")
@@ -190,6 +193,7 @@ def test_only_the_newest_job_is_resumed_and_other_artifacts_are_copied_once(proj
     assert project.jobctl("run", "--resume", "base", "--workspace", ".").code
 
 
+@pytest.mark.thorough
 def test_a_resume_from_a_clone_says_that_it_writes_to_the_other_workspace(project, monkeypatch):
     project.run("false", "--name", "cloned", code=1)
     own = project.jobctl("run", "--resume", "cloned", "--project", ".", code=1)
@@ -205,6 +209,7 @@ def test_a_resume_from_a_clone_says_that_it_writes_to_the_other_workspace(projec
     assert told == [False, True, True]
 
 
+@pytest.mark.thorough
 def test_a_retry_a_printed_spec_and_the_library_use_the_same_workspace(project, node):
     job_id = project.submit("cat code >>seen")
     node.ended(job_id)
@@ -300,12 +305,14 @@ def test_a_workspace_is_not_deleted_with_the_only_copy_of_a_jobs_artifacts(proje
     assert "workspace delete" not in project.jobctl("job", "retry", held).err
 
 
+@pytest.mark.thorough
 def test_a_new_workspace_names_the_downloads_that_it_starts_with(project):
     project.run("mkdir out; echo 1 >out/epoch", "--get", "out")
     project.jobctl("workspace", "delete", ".", "--all", code=0)
     assert "gets your download of out/epoch" in project.run("date >out/epoch", "--get", "out").err
 
 
+@pytest.mark.thorough
 def test_the_library_renews_its_downloads_and_diff_sees_no_change(project, node):
     spec = {"name": "d", "type": "command", "shell": "echo $JOBD_JOB_ID >w", "workspace": "."}
     project.write(**{"job.json": json.dumps(spec | {"artifacts": ["w"]}), "old": ""})
@@ -318,6 +325,7 @@ def test_the_library_renews_its_downloads_and_diff_sees_no_change(project, node)
     project.jobctl("diff", "-f", "job.json", code=0)
 
 
+@pytest.mark.thorough
 def test_a_run_without_its_artifacts_names_no_date_for_the_folder(project):
     said = project.run("true", "--get", "missing", code=None).err
     assert "--folder" in said and "kept until" not in said
@@ -370,6 +378,7 @@ def test_paths_are_deleted_under_a_held_job_but_not_under_a_running_one(project,
     project.jobctl("cancel", job_id, code=0)
 
 
+@pytest.mark.thorough
 def test_a_terminal_gets_the_present_size_and_a_question(project, monkeypatch):
     project.run("true")
     (project.remote / "big").write_bytes(bytes(3 * 2**20))
@@ -408,6 +417,7 @@ def test_any_job_reads_the_folder_without_the_secret_files_of_any_run(project, n
     assert "has been deleted" in project.jobctl("job", "files", first, "--folder").err
 
 
+@pytest.mark.thorough
 def test_a_download_through_an_older_job_is_like_one_through_the_newest(project):
     project.run("echo 1 >model", "--name", "early")
     project.write(code="v2")
@@ -439,6 +449,7 @@ def follow_advice(project, line):
     return [project.jobctl(*command, code=0) for command in commands][-1]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_in_file", [False, True])
 def test_the_line_of_a_refused_sweep_brings_the_prepared_data_and_no_checkpoint(
     project, is_in_file
@@ -458,6 +469,7 @@ def test_the_line_of_a_refused_sweep_brings_the_prepared_data_and_no_checkpoint(
     assert "warning" not in project.jobctl(verb, "--from-job", "prepared", *words, code=0).err
 
 
+@pytest.mark.thorough
 def test_the_hint_of_compare_takes_only_the_runs_of_this_folder(project, tmp_path, monkeypatch):
     own = [project.submit("true", "--name", "fit.py") for _ in range(2)]
     (tmp_path / "dogs").mkdir()
@@ -473,12 +485,14 @@ def test_the_hint_of_compare_takes_only_the_runs_of_this_folder(project, tmp_pat
         assert sorted(row.split()[0] for row in rows) == own
 
 
+@pytest.mark.thorough
 def test_a_detached_run_names_the_job_ahead(project):
     board = project.start("true", "--name", "tensorboard")
     assert "the job is waiting for job tensorboard" in project.run("true", "-d").err
     project.jobctl("cancel", board, code=0)
 
 
+@pytest.mark.thorough
 def test_a_run_that_lacks_the_dataset_of_an_earlier_run_gets_the_flag(project, tmp_path):
     (tmp_path / "songs").mkdir()
     (tmp_path / "songs/crow").write_text("caw")
@@ -490,6 +504,7 @@ def test_a_run_that_lacks_the_dataset_of_an_earlier_run_gets_the_flag(project, t
     assert follow_advice(project, line).text == "caw"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("flag", ["--dataset=calls:audio", "--volume=calls:audio"])
 def test_a_mount_covers_sent_files_only_for_its_own_run(project, tmp_path, flag):
     (tmp_path / "calls").mkdir()
@@ -504,6 +519,7 @@ def test_a_mount_covers_sent_files_only_for_its_own_run(project, tmp_path, flag)
     assert again.text == "minemine" and "warning" not in again.err
 
 
+@pytest.mark.thorough
 def test_ignored_files_return_after_a_mount_has_replaced_them(project):
     project.write(**{".gitignore": "audio", "audio__owl": "mine"})
     project.run("true", "--send", "audio")

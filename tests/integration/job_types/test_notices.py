@@ -11,7 +11,7 @@ from tests.docs.pages import ROOT
 from tests.integration.node_process import until
 from tests.support.jobctl import Laptop
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 
 def script(code):

@@ -48,11 +48,13 @@ def test_confluent_kafka(broker, python):
     assert broker.group("confluent", "confluent")["lag_records"] == 0
 
 
+@pytest.mark.thorough
 def test_aiokafka(broker, python, topic):
     assert said(*python, "aiokafka_round_trip", broker.address, broker.token, topic) == [CODECS]
     assert broker.group(topic, topic)["lag_records"] == 0
 
 
+@pytest.mark.thorough
 def test_kafkajs(broker, tmp_path):
     program = environments.kafkajs(tmp_path)
     assert output(*program, broker.address, broker.token, "js") == "00 01 02 10 11 12\n"

@@ -48,6 +48,7 @@ def test_garbage_is_freed_every_day(tmp_path):
         node.end()
 
 
+@pytest.mark.thorough
 def test_a_restart_returns_the_memory_in_which_it_read_the_log(tmp_path):
     with running(tmp_path / "data") as node:
         new_mib, _ = rss_mib(node.pid)
@@ -68,6 +69,7 @@ _PROCESSES = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", _PROCESSES)
 def test_the_other_processes_collect_every_day(tmp_path, name):
     options = f"--run . --data . --node {os.getpid()} --number 1 --keep-days 1".split()

@@ -36,6 +36,7 @@ async def history_in(data):
             await host.shutdown()
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("HISTORY_IDLE_S")
 def test_a_request_that_meets_an_exiting_history_goes_to_its_successor(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "HISTORY_IDLE_S", 0)
@@ -53,6 +54,7 @@ def test_a_request_that_meets_an_exiting_history_goes_to_its_successor(tmp_path,
     asyncio.run(scenario())
 
 
+@pytest.mark.thorough
 def test_a_history_that_is_answering_stays(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "HISTORY_IDLE_S", 0)
     long = RunQuery("select count(*) from range(20000000) where hash(range) = 0", [], 30, 1)

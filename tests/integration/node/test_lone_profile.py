@@ -9,6 +9,8 @@ from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
 from tests.support.parts import need
 
+pytestmark = pytest.mark.thorough
+
 
 def _gpu_run(jobctl):
     """Return the refusal of a run whose workspace's node has recorded no GPU, or else ""."""

@@ -36,6 +36,7 @@ def test_a_shutdown_requeues_a_job_but_a_restart_of_the_node_does_not(tmp_path):
         assert node.ended(other)["reason"] == "node_lost"
 
 
+@pytest.mark.thorough
 def test_a_shutdown_ends_a_workspaces_run_and_an_alert_names_the_held_runs(tmp_path):
     systemctl = tmp_path / "systemctl"
     systemctl.write_text("#!/bin/sh\necho stopping; exit 1")

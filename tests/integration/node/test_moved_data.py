@@ -20,6 +20,7 @@ def start_training(node):
     return job_id, int(until(lambda: node.logs(job_id))[0]["text"])
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("move", [move_to_another_disk, replace_the_disk, copy])
 def test_a_resumable_job_continues_only_after_its_old_process_has_ended(tmp_path, move):
     with running(tmp_path / "data") as node:

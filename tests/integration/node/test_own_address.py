@@ -37,6 +37,7 @@ def test_a_node_is_reached_at_its_own_address(tmp_path, host):
         node.end()
 
 
+@pytest.mark.thorough
 def test_a_node_warns_when_a_new_host_name_renames_it(tmp_path):
     node = NodeProcess(tmp_path / "data")
     try:

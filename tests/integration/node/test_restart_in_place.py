@@ -7,7 +7,7 @@ import pytest
 
 from tests.integration.node_process import NodeProcess, until
 
-pytestmark = pytest.mark.real_starts
+pytestmark = [pytest.mark.real_starts, pytest.mark.thorough]
 
 # The first node acts as if a snapshot had arrived. The second skips ahead in small steps, so that
 # each expired deadline has been handled before the collection.

@@ -97,6 +97,7 @@ def test_a_rerun_resumes_its_steps(client, jobctl):
     jobctl("runs", "rerun", run.id, "--resume", "--wait", code=0)
 
 
+@pytest.mark.thorough
 def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     spec = SPEC | {"name": "again"}
     client.submit(spec | {"shell": "true"}, wait=True)
@@ -109,6 +110,7 @@ def test_a_name_means_the_latest_job_of_a_training(client, jobctl):
     assert f"resuming job {newest.id}" in jobctl("job", "retry", "again", "--resume", code=0).err
 
 
+@pytest.mark.thorough
 def test_the_library_reads_a_checkpoint_only_after_a_hold(client):
     job = client.wait(client.submit(SPEC | {"shell": "sleep 99"}), until="running")
     with pytest.raises(NotFound, match=f"jobctl job hold {job.id}"):
@@ -116,6 +118,7 @@ def test_the_library_reads_a_checkpoint_only_after_a_hold(client):
     client.cancel(job)
 
 
+@pytest.mark.thorough
 def test_a_fixed_script_continues_and_its_model_comes_back(client, jobctl, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("model").mkdir()

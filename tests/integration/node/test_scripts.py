@@ -27,6 +27,7 @@ def log_of(node, job):
     return "".join(record["text"] for record in node.logs(job["id"])).splitlines()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "name",
     [pytest.param(e, marks=[pytest.mark.quick] * (e == "database is down")) for e in SCRIPTS],
@@ -52,6 +53,7 @@ def test_a_script_ends_like_its_twin(node, tmp_path, name):
     assert sorted(log_of(node, job)) == sorted((ran.stdout + ran.stderr).decode().splitlines())
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("script", "detail"),
     [
@@ -80,6 +82,7 @@ def test_a_closed_pipe_is_named_with_remedies_that_work(node):
         assert node.ended(node.submit(shell=script))["state"] == "succeeded"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("flags", [(), ("--tasks", "2")])
 @pytest.mark.parametrize(
     ("line", "cause"),
@@ -151,6 +154,7 @@ FINISHED = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", FINISHED)
 def test_a_correct_program_has_no_unfinished_work(node, name):
     job = node.ended(node.submit(**FINISHED[name]))

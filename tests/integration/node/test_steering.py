@@ -41,6 +41,7 @@ def test_leftover_processes_do_not_hide_the_exit_code(jobctl):
     assert "failed: exit code 3; the job left processes running" in ran.err
 
 
+@pytest.mark.thorough
 def test_jobctl_run_reports_an_interruption_a_hold_and_the_next_attempt(node, client, tmp_path):
     words = ("run", "--name", "told", "--checkpoint", "--", "sh", "-c", TRAINING)
     output = tmp_path / "output"
@@ -80,6 +81,7 @@ def test_an_urgent_job_interrupts_one_task_of_a_fan_out(node):
     node.ended(job_id)
 
 
+@pytest.mark.thorough
 def test_next_says_that_an_interrupted_job_continues_first(node, client):
     whole = {"shell": "exec sleep 999", "resources": {"cpu": len(os.sched_getaffinity(0))}}
     train = node.submit(name="train", checkpoint={}, **whole)
@@ -94,6 +96,7 @@ def test_next_says_that_an_interrupted_job_continues_first(node, client):
     assert f"continues first, unless you run `jobctl job hold {train}`" in said
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("saves", [True, False])
 def test_a_job_that_is_interrupted_without_saving_gets_a_warning(node, client, saves):
     save = "mkdir -p $JOBD_CHECKPOINT/a; date >$JOBD_CHECKPOINT/a/b" if saves else ":"

@@ -59,6 +59,7 @@ def in_turns(server, first, last):
     return answer
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("call", ["main()", "setTimeout(() => main(), 1)", ""])
 def test_the_entry_of_a_bundle_runs_once(call):
     source = f"""import {{ DateTime }} from "luxon";
@@ -96,6 +97,7 @@ def test_openai(node, server):
     assert b"\r\n\r\na line\r\n" in server.seen[-1].body
 
 
+@pytest.mark.thorough
 def test_ollama(node, server):
     lines = '{"message": {"content": "a"}}\n', '{"message": {"content": "b"}, "done": true}\n'
     server.answers["/api/chat"] = in_turns(server, *lines)
@@ -112,6 +114,7 @@ def test_ollama(node, server):
     assert output(node, source, server.url) == ["a", "b"]
 
 
+@pytest.mark.thorough
 def test_jose(node):
     source = """import * as jose from "jose";
         export async function run() {
@@ -134,6 +137,7 @@ def test_jose(node):
     assert subjects == ["me", "you"]
 
 
+@pytest.mark.thorough
 def test_aws4fetch(node, server):
     source = """import { AwsClient } from "aws4fetch";
         export async function run({ input }) {
@@ -154,6 +158,7 @@ def test_aws4fetch(node, server):
     assert (seen.headers["authorization"].rpartition("=")[2], seen.body) == (expected, b"hi")
 
 
+@pytest.mark.thorough
 def test_octokit(node, server):
     """Its rate limiter starts intervals that it never clears."""
     more = f'Link: <{server.url}/page/2>; rel="next"'.encode()
@@ -172,6 +177,7 @@ def test_octokit(node, server):
     assert output(node, source, server.url, "octokit.js") == expected
 
 
+@pytest.mark.thorough
 def test_aws_sdk(node, server):
     listing = """<?xml version="1.0" encoding="UTF-8"?>
         <ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">
@@ -200,6 +206,7 @@ def test_aws_sdk(node, server):
     assert server.seen[0].body == b"hi"
 
 
+@pytest.mark.thorough
 def test_axios(node, server):
     server.answers["/a?b=1"] = response(200, b'{"c": 2}', JSON)
     server.answers["/missing"] = response(404)
@@ -213,12 +220,14 @@ def test_axios(node, server):
     assert server.seen[0].body == b'{"d":3}'
 
 
+@pytest.mark.thorough
 def test_a_package_with_a_build_for_workers_does_not_get_the_one_that_needs_a_page(node):
     source = """import { decodeNamedCharacterReference } from "decode-named-character-reference";
         export const run = () => decodeNamedCharacterReference("ouml")"""
     assert output(node, source) == "ö"
 
 
+@pytest.mark.thorough
 def test_csv_parse_and_zod(node, server):
     server.answers["/"] = response(200, 'name,age\n"Zoë, Jr.",7\nBo,old\n'.encode())
     source = """import { parse } from "csv-parse/sync";

@@ -90,6 +90,7 @@ def test_data_files_are_read_for_each_call(kiosk, tmp_path):
         assert look.submit().result(60)[-1] == price
 
 
+@pytest.mark.thorough
 def test_a_deploy_names_a_trigger_that_it_leaves_out(kiosk, capsys):
     app = jobd.App("kiosk")
     purge = app.job(trigger={"stream": {"topic": "days"}})(kiosk.jobs.purge.__wrapped__)
@@ -137,6 +138,7 @@ def test_a_checked_deploy_keeps_the_working_version(kiosk):
     assert kiosk.jobs.app.deploy(prune=True) == []
 
 
+@pytest.mark.thorough
 def test_functions_follow_a_change_of_the_cluster(kiosk, monkeypatch):
     call = kiosk.jobs.purge.submit(1)
     with monkeypatch.context() as patch:

@@ -79,6 +79,7 @@ def test_a_failed_item_ends_its_group(node):
     assert output_of(node, _CODE, **_KEYS)[0] != output[groups.VALUES][0][0]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("function", ["run", "run_async"])
 @pytest.mark.parametrize("around", ["main:session", "main:async_session"])
 def test_around_cleans_up_and_keeps_the_worker(node, function, around):

@@ -17,6 +17,8 @@ from jobd.client import Client
 from tests.integration.node_process import running, until
 from tests.integration.python import functions as f
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture(scope="module")
 def client(node):

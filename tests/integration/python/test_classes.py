@@ -99,6 +99,7 @@ def test_a_narrow_token_gets_an_error_without_source_lines(node, monkeypatch):
     assert raised.value.remote_traceback == ""
 
 
+@pytest.mark.thorough
 def test_a_map_reads_few_items_ahead_and_names_the_item_that_failed(model):
     items = itertools.count(-1)
     with pytest.raises(jobd.JobFailed, match=r"item 1: .*ZeroDivisionError"):
@@ -142,6 +143,7 @@ def test_large_values_are_rejected(model, node):
     assert len(model.repeat("x" * (most - 20))) == most - 20
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("METHOD_CALLS_WAITING")
 def test_only_so_many_calls_wait(model, pool, tmp_path):
     pool.submit(model.hold, str(held := tmp_path / "held"))
@@ -157,6 +159,7 @@ def test_only_so_many_calls_wait(model, pool, tmp_path):
     assert asyncio.run(flood()) == [[]] * limits.METHOD_CALLS_WAITING
 
 
+@pytest.mark.thorough
 def test_mistakes_in_a_definition_are_explained(node):
     with pytest.raises(InvalidSpec, match="64"):
         Model.deploy(threads=0)
@@ -166,6 +169,7 @@ def test_mistakes_in_a_definition_are_explained(node):
         through_a_job.options(methods={}).submit(1)
 
 
+@pytest.mark.thorough
 def test_jobs_that_fill_all_slots_can_call_a_cold_server(own, tmp_path):
     Model.deploy(name=own.name, wait="25s")
     stop_jobs(own.node, "")
@@ -179,6 +183,7 @@ def test_a_job_calls_a_server(index):
     assert in_own_environment.submit(4).result() == 5
 
 
+@pytest.mark.thorough
 def test_threads_run_calls_at_the_same_time(own):
     assert sorted(Model.deploy(name=own.name, threads=3).meet.map(range(3))) == [0, 1, 2]
 
@@ -198,6 +203,7 @@ def test_a_deployment_lets_the_running_call_finish_and_moves_the_others(own, poo
     assert waiting.result() == new.who()
 
 
+@pytest.mark.thorough
 def test_a_server_stops_when_idle_but_not_during_a_call(own, pool, tmp_path):
     model = Model.deploy(name=own.name, idle="2s", threads=2)
     running = pool.submit(model.hold, str(held := tmp_path / "held"))
@@ -221,6 +227,7 @@ def test_only_an_idempotent_call_is_repeated_after_a_crash(own, tmp_path, idempo
     assert model.add(1) == 2
 
 
+@pytest.mark.thorough
 def test_a_late_call_ends_the_job_and_is_not_repeated(own, tmp_path):
     model = Model.deploy(name=own.name, call_timeout="1s", idempotent=True)
     with pytest.raises(jobd.JobFailed, match="call_timeout of 1 s") as raised:
@@ -230,6 +237,7 @@ def test_a_late_call_ends_the_job_and_is_not_repeated(own, tmp_path):
     assert "hold took longer" in own.node.ended(raised.value.job_id)["detail"]
 
 
+@pytest.mark.thorough
 def test_steady_calls_notice_a_deletion_and_the_next_deployment(own, monkeypatch):
     monkeypatch.setattr(channel, "_OLD_TICKS", 2)
     model = Model.deploy(name=own.name)
@@ -242,6 +250,7 @@ def test_steady_calls_notice_a_deletion_and_the_next_deployment(own, monkeypatch
     assert Model.deploy(name=own.name).who()[1] == 1
 
 
+@pytest.mark.thorough
 def test_only_an_edit_of_the_package_replaces_the_job(own, tmp_path):
     (package := tmp_path / "shop").mkdir()
     code = "import jobd, shop\n@jobd.server\nclass Shop:\n  def price(self): return shop.PRICE\n"
@@ -253,6 +262,7 @@ def test_only_an_edit_of_the_package_replaces_the_job(own, tmp_path):
     assert len(own.jobs) == 2
 
 
+@pytest.mark.thorough
 def test_a_failed_constructor_ends_a_map(own):
     model = Model.deploy(name=own.name, environment={"VERSION": "x"})
     with pytest.raises(jobd.ServerUnavailable, match=r"ValueError.*has not run") as raised:
@@ -281,6 +291,7 @@ def test_a_spec_serves_a_class_whose_port_is_closed_to_web_pages_and_other_users
         assert other.recv(1) == b""
 
 
+@pytest.mark.thorough
 def test_the_fields_set_travel_both_ways_and_plain_results_stay_complete(own):
     patch = patches.Patch(name="new")
     call, mirror = patches.relay.submit(patch), patches.Mirror.deploy(name=own.name)
@@ -293,6 +304,7 @@ def test_the_fields_set_travel_both_ways_and_plain_results_stay_complete(own):
     assert output == by_name == jobd.Call(call.id).result() == {"name": "new", "email": None}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("size", [1, 200_000])
 def test_only_a_call_sees_which_fields_are_unset(size):
     call = patches.same.submit(patch := patches.Patch(name="n" * size))

@@ -118,6 +118,7 @@ def test_a_package_is_built_once_and_follows_its_edits(project):
     project.run("--extra more -- python -c 'import three'")
 
 
+@pytest.mark.thorough
 def test_a_package_follows_its_version_and_never_runs_an_outdated_extension(project):
     setup = "import setuptools, shop\nsetuptools.setup(name='shop', version=shop.__version__)"
     show = "-- python -c 'import importlib.metadata as m; print(m.version(\"shop\"))'"
@@ -131,6 +132,7 @@ def test_a_package_follows_its_version_and_never_runs_an_outdated_extension(proj
     assert "uv failed" in project.jobctl("run", "--project=.", *project.flags, "true").err
 
 
+@pytest.mark.thorough
 def test_a_download_warns_if_make_would_overlook_an_edit(project):
     project.write({"Makefile": "", "f.py": "1", "g.py": ""})
     job = project.jobctl("run", "-d", "--send", ".", "--get", "m", "touch m", code=0).text.strip()
@@ -151,6 +153,7 @@ def test_pip_in_a_job_changes_no_other_job(project, wheels):
     assert "add it" not in warned.err
 
 
+@pytest.mark.thorough
 def test_native_libraries_are_where_their_loaders_search(project):
     project.write({"requirements.txt": "native", "load.py": _LOADER})
     assert project.run("-- python load.py").text == "cached cached\n"
@@ -161,6 +164,7 @@ def test_native_libraries_are_where_their_loaders_search(project):
     assert project.run("-- python load.py").text == "cached cached\n"
 
 
+@pytest.mark.thorough
 def test_a_locked_project_gets_its_development_tools_and_uv_run_installs_nothing(project):
     about = "[project]\nname = 'a'\nversion = '1'\nrequires-python = '>=3.11'\n"
     project.write({"pyproject.toml": f"{about}dependencies = ['one']\n"})
@@ -172,6 +176,7 @@ def test_a_locked_project_gets_its_development_tools_and_uv_run_installs_nothing
     assert ran.err.count("+ one==") == 1
 
 
+@pytest.mark.thorough
 def test_a_dependency_may_import_another_while_it_builds(project, tmp_path):
     project.write({"../late/setup.py": "import one, setuptools\nsetuptools.setup(name='late')"})
     with tarfile.open(archive := tmp_path / "late-0.0.0.tar.gz", "w:gz") as source:
@@ -180,6 +185,7 @@ def test_a_dependency_may_import_another_while_it_builds(project, tmp_path):
     assert "late" in project.run("pip list").text
 
 
+@pytest.mark.thorough
 def test_a_shell_in_the_job_has_the_environment_and_keeps_it_from_the_cleaner(node, project):
     project.write({"requirements.txt": "one"})
     job = project.run("-d sleep 600").text.strip()
@@ -216,6 +222,7 @@ def test_a_command_without_its_project_is_told_the_line_that_works(project):
     project.jobctl(*words, code=0)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("line", ["python3 t.py", "-t python t.py"])
 def test_a_missing_system_library_is_blamed_on_the_node(project, line):
     project.write({"t.py": "import ctypes; ctypes.CDLL('libabsent.so.1')"})
@@ -229,12 +236,14 @@ def test_a_missing_system_library_is_blamed_on_the_node(project, line):
         assert remedy in newest["detail"]
 
 
+@pytest.mark.thorough
 def test_a_python_job_finds_the_programs_of_its_environment_last(project):
     code = "import os, sys; print(os.environ['PATH'].endswith(f':{sys.prefix}/bin'))"
     project.write({"requirements.txt": "one", "t.py": code})
     assert project.run("-t python t.py").text == "True\n"
 
 
+@pytest.mark.thorough
 def test_a_command_may_have_a_python_that_is_too_old_for_jobd(project):
     found = [*Path("~/.pyenv/versions").expanduser().glob("3.9*/bin/python3.9")]
     if not (python := next(iter(found), shutil.which("python3.9"))):

@@ -61,6 +61,7 @@ def embed(): return plain()
     assert "is current" in depot.deploy(source, "--now")
 
 
+@pytest.mark.thorough
 def test_each_function_is_judged_in_its_own_environment(depot):
     depot.write({"only_for_embed.py": "raise SystemExit('a check must not run this')"})
     source = """
@@ -78,6 +79,7 @@ def unused():
     assert "index needs only_for_embed" in depot.deploy(direct, code=1)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("package", ["depot/", ""])
 def test_the_recommended_settings_send_the_files_that_were_left_behind(depot, package):
     depot.write({f"{package}cases/a.json": "", ".env": "MODEL=e5", ".gitignore": ".env"})
@@ -109,6 +111,7 @@ def test_the_expiry_of_the_deployers_token_is_announced_and_explained(depot, nod
     assert depot.call("outer") == 1
 
 
+@pytest.mark.thorough
 def test_a_later_deploy_with_other_settings_repairs_a_failed_check(depot, node):
     def listed():
         items = node.call("GET", "/attention")["items"]
@@ -121,6 +124,7 @@ def test_a_later_deploy_with_other_settings_repairs_a_failed_check(depot, node):
     until(lambda: not listed())
 
 
+@pytest.mark.thorough
 def test_a_retried_call_advises_a_deploy_of_your_edits(depot, node):
     depot.write({"words.txt": "old"})
     depot.deploy("@app.job(files=['words.txt'])\ndef embed(): ...")

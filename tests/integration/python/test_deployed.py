@@ -266,6 +266,7 @@ print(result.id, jobd.Call(child).result(), double.enqueue(amount=1).id, double.
 """
 
 
+@pytest.mark.thorough
 def test_a_django_site_needs_only_a_narrow_token(admin, node, tmp_path):
     files = {"requirements.txt": "", "mall/__init__.py": "", "mall/settings.py": _SETTINGS}
     files |= {"orders/__init__.py": "", "orders/tasks.py": _DJANGO_TASKS}

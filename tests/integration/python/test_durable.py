@@ -63,6 +63,7 @@ def test_a_cancel_reaches_all_descendants(client):
     assert ended == ["cancelled"] * 3
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("how", "message"),
     [
@@ -90,6 +91,7 @@ def test_whatever_cannot_be_replayed_is_refused(client):
         w.tree.options(client=client).map([1])
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("duration", ["soon", -1, float("nan"), "4000d"])
 def test_sleep_needs_a_duration(duration):
     with pytest.raises(ValueError, match="12h"):

@@ -5,9 +5,13 @@ from __future__ import annotations
 import os
 import signal
 
+import pytest
+
 from tests.integration.cluster.three import three
 from tests.integration.node_process import until
 from tests.integration.python.workflows import stranded
+
+pytestmark = pytest.mark.thorough
 
 
 def test_another_node_replays_a_large_result(tmp_path):

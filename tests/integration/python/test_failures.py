@@ -12,6 +12,8 @@ from tests.integration.node_process import until
 from tests.integration.python.deploying import as_default
 from tests.integration.python.failing import CASES, fail
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture
 def client(node):

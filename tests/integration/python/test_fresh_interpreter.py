@@ -14,7 +14,7 @@ from tests.integration.node_process import running, until
 from tests.integration.python.jobs import log_of, output_of, run_code, submit_code
 from tests.support.parts import need
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 
 @pytest.mark.parametrize("library", ["captures", "six"])  # a listed library imports the first

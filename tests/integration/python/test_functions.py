@@ -149,6 +149,7 @@ def test_a_map_groups_small_items_and_keeps_their_order(on, client):
     assert len(list(client.list_jobs(name="grouped"))) < 2_000
 
 
+@pytest.mark.thorough
 def test_a_map_reads_an_endless_iterable_only_as_far_as_needed(on, client):
     numbers = itertools.count()
     results = on(f.invert, name="endless").map(numbers, return_exceptions=True)
@@ -158,6 +159,7 @@ def test_a_map_reads_an_endless_iterable_only_as_far_as_needed(on, client):
     until(lambda: not list(client.list_jobs(name="endless", state=["pending", "running"])))
 
 
+@pytest.mark.thorough
 def test_a_group_that_turns_out_slow_hands_back_its_remaining_items(on, client):
     seconds = [0] * 500 + [0.25] * 8
     jobs = list(on(f.job_of, name="slow", timeout="2s", idempotent=True).map(iter(seconds)))
@@ -198,12 +200,14 @@ def test_the_items_of_a_job_share_one_event_loop(on):
     assert results == [n for n in range(100) if n != 60]
 
 
+@pytest.mark.thorough
 def test_a_map_continues_behind_a_slow_item(on, tmp_path):
     gate = str(tmp_path / "gate")
     items = [[gate, ""], *[["", ""]] * 100, ["", gate]]  # the first item waits for the last
     assert list(on(f.wait_for, timeout="20s").map(items)) == [gate] + [""] * 101
 
 
+@pytest.mark.thorough
 def test_an_unordered_map_yields_results_as_they_finish(on, tmp_path):
     gate = tmp_path / "gate"
     results = on(f.wait_for, timeout="20s").map([[str(gate), ""], ["", ""]], ordered=False)
@@ -212,6 +216,7 @@ def test_an_unordered_map_yields_results_as_they_finish(on, tmp_path):
     assert list(results) == [str(gate)]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("obstacle", ["size", "failure"])
 def test_a_map_reads_no_further_while_too_much_waits(on, tmp_path, monkeypatch, obstacle):
     gate, taken, polls = tmp_path / "gate", itertools.count(), []
@@ -242,6 +247,7 @@ def test_whatever_passes_as_json_is_sent_as_json(on):
         list(on(f.square).map([1, -(2**63) - 1]))
 
 
+@pytest.mark.thorough
 def test_a_large_item_gets_a_job_of_its_own(on, monkeypatch):
     monkeypatch.setattr(mapping.GroupSize, "next", lambda *_: 100)
     texts = ["a", "x" * 200_000, "x" * 900_000, "\N{SNOWMAN}" * 100_000, "x" * 900_000, "a"]
@@ -305,6 +311,7 @@ def test_a_script_without_a_main_guard_is_not_submitted_again_by_its_job(client,
     assert len(list(client.list_jobs(name="unguarded"))) == 2
 
 
+@pytest.mark.thorough
 def test_a_map_shows_progress_on_a_terminal_and_ctrl_c_cancels_it(client, tmp_path):
     code = """
         import signal, time, jobd

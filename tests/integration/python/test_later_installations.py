@@ -65,12 +65,14 @@ def test_projects_do_not_get_each_others_earlier_versions(project):
     assert project.in_job(project="../new")["cv"] == "3 pypi"
 
 
+@pytest.mark.thorough
 def test_an_earlier_version_does_not_hide_the_build_of_a_new_index(project):
     _with_list(project, "torch")
     index = {"UV_INDEX": f"{project.url}/cu128", "UV_INDEX_STRATEGY": "unsafe-best-match"}
     assert project.in_job(index)["torch"] == "2.8.0+cu128 cu128"
 
 
+@pytest.mark.thorough
 def test_an_expired_environment_takes_only_its_own_downloads_with_it(project):
     project.write({"requirements.txt": "cv\nheadless\nnative"})
     unpacked = _unpacked_at(project, "cv")
@@ -84,6 +86,7 @@ def test_an_expired_environment_takes_only_its_own_downloads_with_it(project):
     assert _unpacked_at(project, "cv") == unpacked
 
 
+@pytest.mark.thorough
 def test_other_compiler_variables_get_another_build_but_the_same_downloads(project, tmp_path):
     project.variables |= {"UV_CACHE_DIR": str(tmp_path / "blank"), "CMAKE_ARGS": "cuda"}
     assert _with_list(project, "native\ncv")["native"] == "built ['cuda']"
@@ -109,11 +112,13 @@ def test_builds_get_the_variables_of_their_node_but_no_secret(project, tmp_path,
     assert built == dict.fromkeys(("app", "native"), "built ['mint']")
 
 
+@pytest.mark.thorough
 def test_a_line_can_have_the_build_options_of_pip(project):
     built = _with_list(project, 'native -C args="-a -b"')
     assert built == {"native": "built [{'args': '-a -b'}]"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("files", [package, dynamic_package])
 def test_each_job_is_told_of_a_conflict_and_gets_the_listed_version(project, files):
     project.write(files("app", ["cv<2"]))
@@ -123,6 +128,7 @@ def test_each_job_is_told_of_a_conflict_and_gets_the_listed_version(project, fil
     assert "No solution" not in project.log
 
 
+@pytest.mark.thorough
 def test_a_dependency_that_was_unavailable_is_installed_later(project):
     project.write(dynamic_package("app", ["late"]))
     assert "late" not in _with_list(project, "cv")
@@ -132,6 +138,7 @@ def test_a_dependency_that_was_unavailable_is_installed_later(project):
     assert "[dependencies_skipped]" not in project.log
 
 
+@pytest.mark.thorough
 def test_a_pip_that_was_unavailable_is_installed_on_first_use(project):
     _with_list(project, "cv")
     (folder := project.root / "pypi/pip").mkdir()
@@ -143,6 +150,7 @@ def test_a_pip_that_was_unavailable_is_installed_on_first_use(project):
     assert "pip couldn't be installed" in project.log
 
 
+@pytest.mark.thorough
 def test_a_new_job_gets_the_python_of_the_local_environment(project, caplog):
     found = [*Path("~/.pyenv/versions").expanduser().glob("3.9*/bin/python3.9")]
     if not (python := next(iter(found), shutil.which("python3.9"))):
@@ -160,6 +168,7 @@ def test_a_new_job_gets_the_python_of_the_local_environment(project, caplog):
     assert project.python == "3.9"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("kind", ["command", "python"])
 def test_each_job_is_told_of_a_python_that_the_node_cannot_get(project, kind):
     project.write({".venv/.gitignore": "*", ".venv/pyvenv.cfg": "version_info = 3.99.0"})
@@ -169,6 +178,7 @@ def test_each_job_is_told_of_a_python_that_the_node_cannot_get(project, kind):
         assert "[other_python_version]" in project.log
 
 
+@pytest.mark.thorough
 def test_a_job_is_told_that_uv_ignores_the_settings_of_its_project(project):
     project.write({"uv.toml": "index-strategy = 'unsafe-best-match'"})
     _with_list(project, "cv", {"UV_NO_CONFIG": "1", "UV_DEFAULT_INDEX": f"{project.url}/pypi"})

@@ -101,6 +101,7 @@ def test_added_dependencies_fit_the_locked_packages(project):
     assert "unsatisfiable" in project.installed(dependencies=["capped"])
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "added"), [("wheel by URL", "vision"), ("Git", "built"), ("CPU elsewhere", "vision")]
 )
@@ -109,6 +110,7 @@ def test_an_added_dependency_replaces_no_locked_file(project, name, added):
     assert project.installed().items() <= project.installed(dependencies=[added]).items()
 
 
+@pytest.mark.thorough
 def test_overrides_apply_to_added_dependencies_unless_those_name_the_package(project):
     project.lock(SHAPES["both overrides"])
     assert set(project.installed(dependencies=["plugin"])) == {
@@ -120,11 +122,13 @@ def test_overrides_apply_to_added_dependencies_unless_those_name_the_package(pro
     assert project.installed(dependencies=["CV<2"])["cv"] == "1 pypi"
 
 
+@pytest.mark.thorough
 def test_added_dependencies_use_a_default_index_that_the_lock_does_not(project):
     project.lock(Shape([]))
     assert project.installed(dependencies=["cv"]) == {"cv": "2 pypi"}
 
 
+@pytest.mark.thorough
 def test_a_mirror_of_the_job_or_the_node_supplies_the_locked_files(project):
     project.lock(SHAPES["removing override"])
     shutil.move(project.root / "pypi", project.root / "mirror")
@@ -134,6 +138,7 @@ def test_a_mirror_of_the_job_or_the_node_supplies_the_locked_files(project):
     assert project.installed({"UV_CONFIG_FILE": f"{project.folder}/node.toml"}) == expected
 
 
+@pytest.mark.thorough
 def test_a_jobs_index_supplies_other_builds_only_without_hashes(project):
     project.lock(Shape(["triton"]))
     index = {"UV_INDEX": f"{project.url}/cu128"}
@@ -148,6 +153,7 @@ def test_a_changed_file_is_installed_only_without_hashes(project):
     assert project.installed({"JOBD_HASHES": ""}) == {"cv": "changed"}
 
 
+@pytest.mark.thorough
 def test_a_client_downloads_no_file_to_find_its_hash(project, capfd):
     write_wheel(
         project.root / "flat", "scatter", "", ["tqdm"], version="1", tag="py3-none-win_amd64"
@@ -159,17 +165,20 @@ def test_a_client_downloads_no_file_to_find_its_hash(project, capfd):
     assert "GET /flat/scatter" in requests and "win_amd64" not in requests
 
 
+@pytest.mark.thorough
 def test_no_other_build_replaces_a_missing_file(project):
     project.lock(SHAPES["CPU elsewhere, unchecked"])
     shutil.rmtree(project.root / "pypi/torch")
     assert "404" in project.installed()
 
 
+@pytest.mark.thorough
 def test_a_node_that_ignores_the_lock_still_gets_pins_and_indexes(project):
     project.lock(SHAPES["CPU everywhere"])
     assert project.installed({"JOBD_PYLOCK": ""}) == {"torch": "2.8.0+cpu cpu", "tqdm": "2 pypi"}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("lines", "encoding", "expected"),
     [
@@ -188,6 +197,7 @@ def test_requirements_mean_the_same_as_for_pip(project, lines, encoding, expecte
     assert project.installed() == expected
 
 
+@pytest.mark.thorough
 def test_requirements_can_ask_for_prereleases_and_an_unnamed_repository(project):
     write_wheel(project.root / "pypi/cv", "cv", "# 3a1 pypi", version="3a1")
     lines = "-i URL/pypi\n--pre\ncv\n-e git+file://ROOT/built-1.0"
@@ -195,6 +205,7 @@ def test_requirements_can_ask_for_prereleases_and_an_unnamed_repository(project)
     assert project.installed() == {"cv": "3a1 pypi", "built": "1.0 source"}
 
 
+@pytest.mark.thorough
 def test_hashes_choose_between_the_builds_of_several_indexes(project):
     lines = ["-i URL/pypi", "--extra-index-url URL/cpu", "--extra-index-url URL/cu128"]
     expected = {"triton": "3.4.0 pypi", "cv": "1 cu128", "tqdm": "1 cpu"}
@@ -209,6 +220,7 @@ def test_hashes_choose_between_the_builds_of_several_indexes(project):
     assert "Hash mismatch" in project.installed()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("shape", ["CUDA everywhere", "both overrides"])
 def test_a_script_gets_the_files_of_its_lock(project, shape):
     table = SHAPES[shape].all_files()["pyproject.toml"].splitlines()[3:]
@@ -225,6 +237,7 @@ def test_a_script_gets_the_files_of_its_lock(project, shape):
     assert yaml.safe_load(printed) == expected
 
 
+@pytest.mark.thorough
 def test_a_wrong_choice_is_explained(project):
     project.lock(SHAPES["no extra"])
     for keys in {"extras": ["gpu"]}, {"extras": ["cpu", "cu128"]}, {"groups": ["a b"]}:
@@ -232,6 +245,7 @@ def test_a_wrong_choice_is_explained(project):
             project.installed(**keys)
 
 
+@pytest.mark.thorough
 def test_every_client_chooses_extras_and_groups(project):
     shape = SHAPES["no extra"]
     project.lock(Shape([], shape.settings + "\n[dependency-groups]\ndev = ['cv']"))
@@ -257,6 +271,7 @@ if __name__ == "__main__":
     assert "without --extra=cpu" in project.run(sys.executable, "b.py")
 
 
+@pytest.mark.thorough
 def test_only_the_job_restricts_the_version_of_python(project):
     project.lock(SHAPES["find-links"])
     packages = locked_packages(project.folder / "uv.lock", project.folder / "pyproject.toml")

@@ -4,7 +4,7 @@ import pytest
 
 from tests.integration.python.jobs import output_of
 
-pytestmark = pytest.mark.shares_node
+pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 OLDEST = "3.11"
 CODE = """

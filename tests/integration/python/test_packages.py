@@ -93,6 +93,7 @@ def _standard_library():
     return ", ".join(subprocess.check_output([sys.executable, "-c", code], text=True).split())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("imports", ["numpy.random, pandas, jobd.client", _standard_library])
 def test_the_server_shares_no_value_that_differs_between_new_interpreters(node, imports):
     imports = imports() if callable(imports) else imports
@@ -114,6 +115,7 @@ def test_the_server_shares_no_value_that_differs_between_new_interpreters(node, 
     assert [path for path in shared if not path.startswith(_ORDERED_BY_ADDRESS)] == []
 
 
+@pytest.mark.thorough
 def test_autoreload_updates_local_calls_and_jobs_together(node):
     code = '''
         import os, pathlib
@@ -151,6 +153,7 @@ def test_autoreload_updates_local_calls_and_jobs_together(node):
     assert seen == [[result] * 3 for result in ("1a", "2a", "2b", "3c", "3c")]
 
 
+@pytest.mark.thorough
 def test_the_scalars_of_numpy_count_as_numbers(node):
     code = "import numpy as np\ndef run(): return np.int64(1), np.float32(0.5), np.bool_(True)"
     assert repr(_call(node, code)) == "[1, 0.5, True]"

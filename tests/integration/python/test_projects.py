@@ -57,6 +57,7 @@ def test_a_function_in_a_package_brings_its_project_from_any_directory(run):
     assert done.stdout == "6 7\n", done.stderr
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("size", [1, 2], ids=["as shared code", "as a file"])
 def test_a_large_module_travels(run, size):
     code = "import jobd\n@jobd.job\ndef one(): return 1\nprint(one.submit().result())\n"
@@ -64,6 +65,7 @@ def test_a_large_module_travels(run, size):
     assert done.stdout == "1\n", done.stderr
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("padding", ["", _PADDING], ids=["small", "large"])
 def test_jobctl_runs_a_script_with_its_block_its_arguments_and_its_files(run, index, padding):
     script = "import sys, greeting, beside\nprint(beside.WORD, sys.argv)\nsys.exit(3)\n"
@@ -79,6 +81,7 @@ def test_jobctl_says_that_a_script_is_missing(run):
     assert done.returncode == 64 and "there is no file missing.py" in done.stderr
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("padding", ["", _PADDING], ids=["small", "large"])
 def test_a_function_brings_its_own_package(run, padding):
     nested = "@jobd.job\ndef outer(): return gross.submit(1).result()\n"
@@ -91,6 +94,7 @@ def test_a_function_brings_its_own_package(run, padding):
     assert done.stdout == "6\n", done.stderr
 
 
+@pytest.mark.thorough
 def test_a_function_that_does_not_need_its_package_runs_as_it_does_without(run):
     tasks = """import jobd, pathlib
 def unused(): import shop
@@ -103,6 +107,7 @@ def read(): return (pathlib.Path(__file__).resolve().parents[1] / "rate").read_t
     assert done.stdout == "5\n", done.stderr
 
 
+@pytest.mark.thorough
 def test_a_missing_data_file_of_the_package_has_a_remedy(run):
     files = {
         "shop/__init__.py": "",
@@ -114,6 +119,7 @@ def test_a_missing_data_file_of_the_package_has_a_remedy(run):
     assert "list the package in `files`" in done.stderr
 
 
+@pytest.mark.thorough
 def test_an_installed_package_is_preferred_to_the_package_that_came_along(run, index):
     tasks = "import jobd, greeting\n@jobd.job\ndef is_ours(): return hasattr(greeting, 'OURS')\n"
     main = f"""from greeting.tasks import is_ours
@@ -201,6 +207,7 @@ print(browser.get(f"/invoices/{id}").text, bill.call(id).done())
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(300)
 def test_a_web_application_runs_its_locked_project_without_listing_anything(run, node, tmp_path):
     def output(files, *arguments, cwd="."):

@@ -64,6 +64,7 @@ def test_the_least_recently_used_environments_make_room(tmp_path, environment):
     assert left_after_cleaning(tmp_path) == ["b", "d"]
 
 
+@pytest.mark.thorough
 @pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=0, PYTHON_ENVIRONMENTS_DISK_PERCENT=1)
 def test_a_large_disk_has_room_for_more(tmp_path, environment):
     for name, days in {"a": 1, "b": 2, "c": 3}.items():
@@ -72,6 +73,7 @@ def test_a_large_disk_has_room_for_more(tmp_path, environment):
     assert left_after_cleaning(tmp_path) == ["a", "b"]
 
 
+@pytest.mark.thorough
 @pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=150_000, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_shared_packages_count_once(tmp_path, environment):
     first, second = environment("a", DAY_S), environment("b", 2 * DAY_S)
@@ -80,6 +82,7 @@ def test_shared_packages_count_once(tmp_path, environment):
     assert left_after_cleaning(tmp_path) == ["a", "b"]
 
 
+@pytest.mark.thorough
 @pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=50_000, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_downloads_count_too(tmp_path, environment):
     (tmp_path / "cache").mkdir()
@@ -88,6 +91,7 @@ def test_downloads_count_too(tmp_path, environment):
     assert not (tmp_path / "cache/download").exists()
 
 
+@pytest.mark.thorough
 @pytest.mark.limits(PYTHON_ENVIRONMENTS_BYTES=0, PYTHON_ENVIRONMENTS_DISK_PERCENT=0)
 def test_environments_in_use_stay_beyond_the_limit(tmp_path, environment):
     environment("unused", DAY_S)
@@ -104,6 +108,7 @@ def test_environments_in_use_stay_beyond_the_limit(tmp_path, environment):
     assert left_after_cleaning(tmp_path) == ["about-to-start"]
 
 
+@pytest.mark.thorough
 @pytest.mark.limits(PYTHON_ENVIRONMENT_KEEP_S=2 * DAY_S)
 def test_an_environment_that_has_long_been_unused_is_deleted(tmp_path, environment):
     environment("recent", DAY_S)

@@ -21,6 +21,8 @@ from tests.integration.python import workflows
 from tests.integration.python.jobs import log_of, submit_code
 from tests.support.parts import need
 
+pytestmark = pytest.mark.sampled
+
 _EVALUATES = """
 import asyncio, concurrent.futures, ctypes, multiprocessing, os, subprocess, threading, time
 def run(text): return eval(text)
@@ -147,6 +149,7 @@ def test_the_limit_on_outputs_applies_to_a_small_output(tmp_path):
         node.end()
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(300)
 def test_a_log_arrives_while_its_call_runs_however_earlier_workers_have_ended(calls):
     """The pipes of a new worker get the numbers of those that were closed."""
@@ -160,6 +163,7 @@ def test_a_log_arrives_while_its_call_runs_however_earlier_workers_have_ended(ca
         calls.job(end)
 
 
+@pytest.mark.thorough
 def test_native_code_finds_each_calls_variables_in_the_same_memory(calls):
     text = "ctypes.CDLL(None).getenv(b'JOBD_JOB_ID'), os.system('echo $JOBD_JOB_ID')"
     addresses = set()
@@ -171,11 +175,13 @@ def test_native_code_finds_each_calls_variables_in_the_same_memory(calls):
     assert len(addresses) == 1
 
 
+@pytest.mark.thorough
 def test_a_variable_that_native_code_removes_is_back_for_the_next_call(calls):
     pid = calls.value("os.unsetenv('JOBD_URL') or os.getpid()")
     assert calls.value("os.system('printenv JOBD_URL') or os.getpid()") == pid
 
 
+@pytest.mark.thorough
 def test_a_call_that_replaces_os_environ_doesnt_mislead_the_next(calls):
     pid = calls.value("setattr(os, 'environ', os.environ.copy()) or os.getpid()")
     assert calls.value("-os.getpid()") == -pid
@@ -240,12 +246,14 @@ def test_the_own_code_of_a_call_never_runs_during_a_later_call(calls, thread):
     assert "start them in `setup`" in log
 
 
+@pytest.mark.thorough
 def test_the_idle_threads_of_openmp_sleep_unless_the_job_says_otherwise(calls):
     policy = "os.environ.get('OMP_WAIT_POLICY')"
     assert calls.value(policy) == "PASSIVE"
     assert calls.value(policy, environment={"OMP_WAIT_POLICY": "ACTIVE"}) == "ACTIVE"
 
 
+@pytest.mark.thorough
 def test_the_helper_processes_of_python_and_of_libraries_cost_no_worker(calls, tmp_path):
     pid = calls.value()
     assert calls.log("KEPT.append(FORKSERVER.RLock())") == ""  # as tqdm does
@@ -310,6 +318,7 @@ def test_kept_clients_use_the_token_of_the_current_call(node):
     assert log.endswith(" True\n")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("reuse", [False, True])
 def test_a_project_is_unpacked_and_set_up_once_for_each_process(client, tmp_path, reuse):
     (tmp_path / "shop").mkdir()
@@ -368,6 +377,7 @@ def test_a_change_to_a_sent_file_fails_and_no_later_call_sees_it(calls, node, re
     assert calls.value("open('data/a').read()") == "old"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("mode", ["delete", "wal"])
 def test_a_call_may_read_a_sent_database_but_not_write_to_it(calls, node, tmp_path, mode):
     with closing(sqlite3.connect(tmp_path / "shop.db")) as database:
@@ -409,6 +419,7 @@ def test_a_call_keeps_the_files_that_it_writes_in_its_own_package(calls, node, r
     assert not node.call("GET", f"/jobs/{idle['id']}/folders")["items"]
 
 
+@pytest.mark.thorough
 def test_a_file_that_calls_append_to_outlives_the_folder_of_its_first_call(calls, node):
     append = "open('_log', 'a').write('a')"
     first = calls.job(append)["id"]
@@ -417,6 +428,7 @@ def test_a_file_that_calls_append_to_outlives_the_folder_of_its_first_call(calls
     assert kept_files(node, calls.job(append)["id"]) == {"_log": b"aa"}
 
 
+@pytest.mark.thorough
 def test_a_map_that_changes_a_sent_file_fails(client, tmp_path):
     (notes := tmp_path / "notes").touch()
     files = [{"source": str(notes), "target": "notes"}]

@@ -64,6 +64,7 @@ class _Campaign:
         self.pids.append(pid)
 
 
+@pytest.mark.thorough
 def test_no_call_is_lost_or_gets_the_result_log_or_secret_of_another(tmp_path, monkeypatch):
     monkeypatch.setenv("JOBD_DATA", str(tmp_path / "data"))
     flags, dice = ("--slots=3", f"--cluster=127.0.0.1:{free_port()}"), random.Random(0)

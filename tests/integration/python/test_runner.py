@@ -38,6 +38,7 @@ def _is_running(pid):
     return Path(f"/proc/{pid}/cwd").exists()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("parameters", "keys", "received"),
     [
@@ -102,6 +103,7 @@ def test_an_exception_fails_the_attempt_with_its_traceback_and_without_secrets(n
     ]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("keys", "reason", "detail"),
     [

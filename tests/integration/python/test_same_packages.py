@@ -44,6 +44,7 @@ def test_a_command_has_the_packages_of_a_shell(project, name):
     assert project.in_job(**KINDS[name].keys) == expected, project.log
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["index of an extra", "override", "build settings with a lock"])
 def test_a_python_job_has_the_packages_of_a_shell(project, name):
     expected = _in_shell(project, KINDS[name])

@@ -11,6 +11,8 @@ from actors.errors import InvalidInput
 from jobd.client import Client
 from tests.integration.node_process import running
 
+pytestmark = pytest.mark.sampled
+
 _TASKS = """\
 import jobd, pathlib
 @jobd.job({keys})

@@ -13,6 +13,8 @@ from jobd.client import Client
 from tests.integration.python.deploying import stop_jobs
 from tests.support.jobctl import MODULE, Jobctl
 
+pytestmark = pytest.mark.thorough
+
 _CRM = """\
 import os, jobd
 STAGE = os.environ.get("STAGE", "prod")

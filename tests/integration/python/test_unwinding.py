@@ -11,7 +11,7 @@ from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, submit_code
 from tests.integration.supervisor import trainer
 
-pytestmark = pytest.mark.parametrize("reuse", [False, True])
+pytestmark = [pytest.mark.parametrize("reuse", [False, True]), pytest.mark.sampled]
 
 _CODE = """
 import asyncio, threading, time, jobd

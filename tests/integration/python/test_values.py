@@ -92,6 +92,7 @@ def test_calls_share_a_worker_but_no_files():
     assert second == [first[0], [], DATA[1:]]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("value", [DATA, "é" * 1000], ids=["bytes", "text"])
 def test_a_large_result_is_cached(client, value, caplog):
     times = 1 if value is DATA else 1000

@@ -41,6 +41,7 @@ DAEMON = "setsid sh -c 'echo $$; exec sleep 600' &"  # it leaves the job's group
 TELLS_TOKEN = 'printf "$RAY_ADDRESS ${#RAY_AUTH_TOKEN} $RAY_AUTH_TOKEN f00"'
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("launch", "end", "log"),
     [
@@ -145,6 +146,7 @@ def test_a_failed_transfer_is_reported_with_its_cause(holder, tmp_path, monkeypa
     assert "cut by a firewall" in until(lambda: holder.problems)[0][1]
 
 
+@pytest.mark.thorough
 def test_a_deep_tree_is_packed_and_deleted(gateway, holder, tmp_path):
     assert leaving(holder, tmp_path, f"mkdir -p out{'/d' * 1100}") == ""
     until(lambda: not list(gateway.directory.glob("jobd-*")))
@@ -157,6 +159,7 @@ WRITES = (
 WRITTEN = ["best", "ckpt/last", "edited"]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("ending", "fields", "terms", "returned"),
     [

@@ -13,6 +13,8 @@ from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.integration.screens.rules import check_screen, rows_of
 from tests.support.jobctl import Jobctl
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

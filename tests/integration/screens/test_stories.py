@@ -96,6 +96,7 @@ def steady(screen: str, node, home: Path) -> str:
     return screen
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("story", STORIES, ids=lambda story: story.stem)
 def test_a_story_matches_its_transcript(story, node, tmp_path, tmp_path_factory):
     project = tmp_path / "shop"
@@ -119,6 +120,7 @@ def test_a_story_matches_its_transcript(story, node, tmp_path, tmp_path_factory)
     assert transcript == story.read_text()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("screen", ["a\nb\nc\nd", "a" * 101, "jobctl: warning: a [b]"])
 def test_a_wordy_success_is_noticed(screen):
     with pytest.raises(AssertionError):

@@ -10,6 +10,8 @@ from tests.integration.npm.packages import installed
 from tests.integration.scripts.jobs import outputs
 from tests.support.jobctl import Laptop
 
+pytestmark = pytest.mark.sampled
+
 LARGE = f"export const text = '{'é' * 33_000}';\n"
 RUN = "export const run = () => text.length"
 

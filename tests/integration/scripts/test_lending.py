@@ -27,6 +27,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
         yield node
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("parents", "depth"), [(1, 1), (1, 7), (20, 2)])
 def test_parents_end(node: NodeProcess, parents: int, depth: int) -> None:
     spec = {"name": "parent", "type": "js", "module": "n.js", "input": depth}

@@ -120,6 +120,7 @@ def test_it_needs_both_run_and_write(node: NodeProcess) -> None:
             node.call("PUT", "/registrations/no", body, {"Authorization": f"Bearer {token}"})
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("spec", "error"),
     [

@@ -159,6 +159,7 @@ def test_a_header_is_passed_on_unchanged_or_not_at_all(web):
     assert (refused.status, refused.json.get("detail")) == (400, "the header X-Name is not UTF-8")
 
 
+@pytest.mark.thorough
 def test_a_burst_of_one_token_leaves_tunnels_for_others(web):
     greedy, token_id = narrow(web)
     chunked = {"Transfer-Encoding": "chunked"}
@@ -238,6 +239,7 @@ def test_a_server_that_wants_its_own_key_is_explained(web):
         assert web.request("GET", path, **headers).json == {"error": "Unauthorized"}
 
 
+@pytest.mark.thorough
 def test_a_client_that_gives_up_on_a_cold_start_is_logged(server, tmp_path):
     with server.define(tmp_path / "loaded").sending("GET", "/v1/models"):
         [job] = until(lambda: server.jobs)
@@ -332,6 +334,7 @@ def test_a_new_definition_a_pause_and_a_deletion_each_stop_the_job(server, node)
         node.call("POST", f"/jobs/{third}/retry")
 
 
+@pytest.mark.thorough
 def test_a_failed_start_is_reported_and_not_repeated_during_the_backoff(server):
     server.define(shell="exit 3", retry={"delay": "1m", "jitter": "none"})
     for _ in range(2):
@@ -354,6 +357,7 @@ def test_a_job_that_still_waits_is_cancelled_with_its_trigger(server):
     assert [job["state"] for job in server.jobs] == ["cancelled"]
 
 
+@pytest.mark.thorough
 def test_a_client_that_stops_reading_does_not_keep_the_server(server, node):
     server.define(serve={"idle": "1s"})
     with server.sending("GET", "/flood"):
@@ -388,6 +392,7 @@ def test_a_request_that_crashes_the_server_is_sent_once(server, node):
     assert [job["state"] for job in server.jobs] == ["running", "failed"]
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("SERVER_REQUESTS_WAITING")
 def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, web, tmp_path):
     server.define(tmp_path / "loaded", serve={"wait": "2s"})
@@ -408,6 +413,7 @@ def test_loading_outlasts_a_request_and_only_so_many_requests_wait(server, web, 
     assert [job["id"] for job in server.jobs] == [server.warm()]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("ready", "cause"),
     [("/", "GET / returned 503"), ("/garbage", "GET /garbage got no HTTP response")],
@@ -425,6 +431,7 @@ def test_another_programs_port_does_not_make_a_server_ready(server):
         assert "belongs to another program" in server.refusal()
 
 
+@pytest.mark.thorough
 def test_a_paused_response_on_a_forward_keeps_a_job_waiting_but_probes_do_not(server, node):
     most = {"cpu": len(os.sched_getaffinity(0)) * 0.6}
     server.define(serve={"yield_after": "1s"}, resources=most)
@@ -443,6 +450,7 @@ def test_a_paused_response_on_a_forward_keeps_a_job_waiting_but_probes_do_not(se
     until(lambda: server.request("GET", "/") and node.job(job_id)["state"] == "succeeded")
 
 
+@pytest.mark.thorough
 def test_a_forwarded_connection_starts_the_server_but_does_not_keep_it(server, node):
     shop, _ = narrow(server.define(serve={"idle": "1s"}))
     jobctl = Jobctl(os.environ | {"JOBD_URL": node.url, "JOBD_TOKEN": shop.token})

@@ -56,6 +56,7 @@ def test_the_doctor_of_another_node_reports_its_problems(nodes):
     assert ran.code == 1
 
 
+@pytest.mark.thorough
 def test_the_client_library_does_both(nodes):
     cloud, pc, address = nodes
     node = pc.call("GET", "/status")["node"]
@@ -65,6 +66,7 @@ def test_the_client_library_does_both(nodes):
         assert client.node_logs(node, after=first.seq, limit=1) == [second]
 
 
+@pytest.mark.thorough
 def test_the_log_of_another_node_is_followed_across_its_crash(nodes):
     cloud, pc, _ = nodes
     with Jobctl(cloud.data).start("node", "logs", "pc", "--follow", "--json") as following:

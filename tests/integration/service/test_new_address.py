@@ -7,6 +7,8 @@ import re
 from contextlib import contextmanager
 from types import SimpleNamespace
 
+import pytest
+
 from actors.core.security.invite_text import NodeInvite, parse_node_invite
 from jobd.dev.free_port import free_port
 from jobd.node.data.invite_note import leave_contacts
@@ -63,6 +65,7 @@ def test_start_follows_only_the_invites_of_its_own_cluster(tmp_path):
                 assert cloud.ended(job)["state"] == "succeeded"
 
 
+@pytest.mark.thorough
 def test_install_passes_the_address_to_the_service(tmp_path):
     ports = ("HTTP__BIND", "TELEMETRY__METRICS", "CLUSTER__BIND")
     pc = Machine(tmp_path / "pc", **{f"JOBD_CFG_{key}": "127.0.0.1:0" for key in ports} | IMPATIENT)
@@ -79,6 +82,7 @@ def test_install_passes_the_address_to_the_service(tmp_path):
             assert len(cloud.call("GET", "/nodes")["items"]) == 2
 
 
+@pytest.mark.thorough
 def test_a_node_keeps_the_free_port_with_which_it_joined(tmp_path):
     LinkKeys(tmp_path / "cloud").make()
     with running(tmp_path / "cloud") as cloud:  # both nodes bind port 0
@@ -88,6 +92,7 @@ def test_a_node_keeps_the_free_port_with_which_it_joined(tmp_path):
             assert [node["state"] for node in cloud.call("GET", "/nodes")["items"]] == ["up"] * 2
 
 
+@pytest.mark.thorough
 def test_a_node_without_a_quorum_says_once_that_its_token_waits(tmp_path):
     environment = IMPATIENT | {"JOBD_CFG_LOG__LEVEL": "debug"}
     with (

@@ -11,6 +11,8 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
+
 from actors.backends.job_supervisor.endpoint import run_directory
 from actors.core.supervisor.supervisor_protocol import Ack, Kill
 from tests.integration.node_process import until
@@ -62,6 +64,7 @@ def test_what_runs_may_finish_first(tmp_path: Path) -> None:
     assert done.exists()
 
 
+@pytest.mark.thorough
 def test_but_not_for_ever_and_a_successor_keeps_its_socket(tmp_path: Path) -> None:
     data = tmp_path / "data"
     process = serve(data, 0.5)
@@ -166,6 +169,7 @@ def test_an_attempt_that_the_node_does_not_know_keeps_its_grace_period(tmp_path:
     run(scenario, tmp_path / "data")
 
 
+@pytest.mark.thorough
 def test_it_does_not_delay_a_shutdown_after_its_node_has_stopped(tmp_path: Path) -> None:
     data = tmp_path / "data"
     process = serve(data, 600)

@@ -14,6 +14,7 @@ from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, ins
 
 pytestmark = [
     pytest.mark.skipif(not shutil.which("busybox"), reason="no BusyBox"),
+    pytest.mark.sampled,
 ]
 NEED_A_PLAN = {"driver waits", "translates.sh"}
 

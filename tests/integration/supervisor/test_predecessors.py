@@ -18,6 +18,8 @@ from actors.core.supervisor.supervisor_protocol import Kill, Start
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves, shell
 
+pytestmark = pytest.mark.sampled
+
 
 async def leave_job(data: Path, supervisor: str) -> tuple[Node, int]:
     old = await Node(data).connect()

@@ -15,7 +15,7 @@ from tests.integration.supervisor import trainer
 from tests.integration.supervisor.launch_lines import CTRL_C_LINES, LINES, SAVED, argv_of, install
 from tests.integration.supervisor.node import Node, attempt, run, shell, text_of
 
-pytestmark = pytest.mark.usefixtures("forked_helpers")
+pytestmark = [pytest.mark.usefixtures("forked_helpers"), pytest.mark.sampled]
 
 TRAIN = f"{sys.executable} {trainer.__file__}"
 

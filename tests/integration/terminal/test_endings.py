@@ -53,6 +53,7 @@ def test_a_first_script_gets_the_line_that_works(terminal, folder):
     check(terminal, line, 0, "Sent 1 file (12 B)", start, "hello", "✓ Succeeded in *s.")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("script", ["setup.js", "setup.ts", "ts/setup.ts"])
 def test_a_script_for_jobd_is_not_sent_to_node_js(terminal, folder, script):
     (folder / "ts").mkdir()
@@ -81,6 +82,7 @@ def test_a_failed_training_has_one_next_step(terminal, folder):
     assert (folder / "model/last.pt").read_text() == "1\n"
 
 
+@pytest.mark.thorough
 def test_all_commands_that_stay_with_a_job_end_alike(terminal):
     (_, (_, submitted)) = terminal.run("jobctl job create alike 'echo broken; exit 4'")
     named = "✗ alike (??????) failed on vm after *s with exit code 4."
@@ -92,6 +94,7 @@ def test_all_commands_that_stay_with_a_job_end_alike(terminal):
     check(terminal, "jobctl retry alike --follow", 4, start, "broken", ending)
 
 
+@pytest.mark.thorough
 def test_an_installation_leaves_one_line_or_one_error(terminal, node, folder, tmp_path):
     write_wheel(tmp_path, "tiny", "")
     script = "# /// script\n# dependencies = ['tiny==%s']\n# ///\nimport tiny\nprint('ran')"
@@ -148,17 +151,20 @@ def test_a_new_node_prints_commands_that_work(terminal, folder):
         terminal.until("stopped")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("line", ["kv put notes/a 1", "event emit shop:order:paid", "run -d true"])
 def test_only_a_terminal_gets_the_confirmation_of_a_change(terminal, node, line):
     check(terminal, f"jobctl {line}", 0, "*", "✓ *")
     assert Jobctl(node.data)(*line.split(), code=0).err == ""
 
 
+@pytest.mark.thorough
 def test_a_long_wait_leaves_no_line(terminal):
     lines = ("Running true * on vm", "✓ Succeeded in *s.")
     check(terminal, "jobctl run --delay 3s --wait true", 0, *lines)
 
 
+@pytest.mark.thorough
 def test_a_job_that_fits_no_node_gets_only_the_warning_and_the_live_line(terminal):
     terminal.type("jobctl run --gpu 1 -- true")
     *warning, live = terminal.until("job true is queued").strip().splitlines()
@@ -167,6 +173,7 @@ def test_a_job_that_fits_no_node_gets_only_the_warning_and_the_live_line(termina
     terminal.until("cancelled")
 
 
+@pytest.mark.thorough
 def test_the_log_of_a_failed_item_in_a_sub_pipeline_reaches_a_pipe_too(node, tmp_path):
     (tmp_path / "nested.yaml").write_text(
         "{name: inner, jobs: {part: {type: command, shell: echo broken; false, map: {over: [1]}}}}"
@@ -192,6 +199,7 @@ def test_a_narrow_token_gets_the_full_id_and_the_missing_scope(terminal, node, f
     assert re.fullmatch(r"  jobctl job download \w{26} --folder", lines[-1]), lines
 
 
+@pytest.mark.thorough
 def test_a_run_counts_the_items_of_a_step_once(terminal, node, folder):
     (folder / "map.yaml").write_text(
         "{name: map, jobs: {part: {type: command, shell: echo, map: {over: [1]}}}}"

@@ -12,7 +12,7 @@ from tests.integration.node_process import NodeProcess, until
 from tests.integration.terminal.conftest import Terminal
 from tests.support.parts import need
 
-pytestmark = pytest.mark.real_starts
+pytestmark = [pytest.mark.real_starts, pytest.mark.sampled]
 
 GREEN, RED = "\x1b[32m", "\x1b[31m"
 

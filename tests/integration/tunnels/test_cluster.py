@@ -58,6 +58,7 @@ def jobs(nodes):
         cloud.ended(each.job)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("entry", "runner"),
     [("cloud", "pc"), ("pc", "cloud"), ("nas", "pc"), ("twin", "pc")],
@@ -88,6 +89,7 @@ def test_the_jobs_node_has_its_own_limit(nodes, capfd):
     nodes["cloud"].ended(job.job)
 
 
+@pytest.mark.thorough
 def test_fifty_first_requests_through_three_nodes_start_one_server(nodes):
     model = Server(nodes["cloud"], "model").define(placement={"node": "pc"})
     entries = [model._replace(node=nodes[name]) for name in ("cloud", "pc", "nas")]
@@ -109,6 +111,7 @@ def test_a_live_file_comes_from_a_worker_without_a_public_listener(nodes, jobs):
     assert cloud.call("GET", f"/jobs/{job}/live/file?path=padded") == 42
 
 
+@pytest.mark.thorough
 def test_the_last_bytes_of_a_job_pass_three_nodes_to_a_slow_reader(nodes):
     cloud = nodes["cloud"]
     job = start_server(cloud, placement={"node": "pc"})
@@ -119,6 +122,7 @@ def test_the_last_bytes_of_a_job_pass_three_nodes_to_a_slow_reader(nodes):
         assert received + read_all(slow) == server.BLOCK * 60
 
 
+@pytest.mark.thorough
 def test_a_sleeping_node_is_named_and_is_reached_again_when_it_wakes(nodes, jobs, capfd):
     with forwarded(client_of(nodes["cloud"]), jobs["pc"]) as local, local.connect() as old:
         assert echoes(old)
@@ -131,6 +135,7 @@ def test_a_sleeping_node_is_named_and_is_reached_again_when_it_wakes(nodes, jobs
         assert echoes(old)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("restarted", ["pc", "nas"])
 def test_the_command_outlasts_the_restart_of_a_node(nodes, jobs, restarted):
     job, nas = jobs["pc"], nodes["nas"]

@@ -67,6 +67,7 @@ def test_a_signal_to_jobctl_restores_the_terminal(jobctl, job):
         assert shown.exit_code() == -signal.SIGTERM
 
 
+@pytest.mark.thorough
 def test_ctrl_c_without_a_terminal_ends_the_command_even_if_its_output_is_stuck(node, jobctl, job):
     with started(jobctl, "job", "exec", job, "echo $$; exec yes") as process:
         process.send_signal(signal.SIGINT)
@@ -138,6 +139,7 @@ def test_a_command_that_cannot_start_is_explained(jobctl, job):
     assert (code, "'nosuch' was not found" in err) == (126, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.limits("SHELL_COMMAND_BYTES")
 def test_the_longest_command_fits_into_a_request(jobctl, job):
     size = limits.SHELL_COMMAND_BYTES - len("command=true&command=")
@@ -162,6 +164,7 @@ def test_an_interactive_job_reads_piped_input_and_ends_with_its_command(node, jo
     assert node.logs(job["id"]) == []
 
 
+@pytest.mark.thorough
 def test_a_retried_interactive_job_is_awaited_and_gets_a_terminal(node, jobctl, job):
     first = node.submit(cmd="tty", interactive=True)
     node.call("POST", f"/jobs/{first}/cancel")
@@ -180,6 +183,7 @@ def test_a_retried_interactive_job_is_awaited_and_gets_a_terminal(node, jobctl, 
     assert node.ended(again)["state"] == "succeeded"
 
 
+@pytest.mark.thorough
 def test_a_terminal_with_redirected_output_gets_a_warning(jobctl, job):
     keys, device = os.openpty()
     with jobctl.start("job", "exec", job, "echo a", stdin=device) as process:
@@ -218,6 +222,7 @@ def test_ctrl_c_without_a_terminal_cancels_an_interactive_job(node, jobctl):
     assert node.job(newest(node))["state"] == "cancelled"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("drain", "code", "text"),
     [
@@ -236,6 +241,7 @@ def test_an_interactive_job_ends_when_its_node_is_drained(node, jobctl, drain, c
         assert text in process.stderr.read()
 
 
+@pytest.mark.thorough
 def test_a_lost_node_or_supervisor_means_exit_code_255(node, jobctl):
     with started(jobctl, *RUN, SLEEP) as process:
         job = newest(node)

@@ -165,6 +165,7 @@ FAILURES = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("module", "reason", "detail"), FAILURES.values(), ids=FAILURES)
 def test_a_failure_has_a_reason_and_is_retried_only_if_that_can_help(node, module, reason, detail):
     job = run(node, module, retry=RETRY)

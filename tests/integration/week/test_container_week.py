@@ -9,6 +9,8 @@ from tests.integration.containers.conftest import engine, started_engine  # noqa
 from tests.integration.week.workspace_week import STOPS
 from tests.support.seeds import chosen_seeds
 
+pytestmark = pytest.mark.thorough
+
 _RICH_SEED = 2  # this week has both kinds of image, and every kind of stop
 
 

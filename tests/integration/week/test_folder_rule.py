@@ -21,6 +21,8 @@ from tests.integration.node_process import until
 from tests.support.crossing import crossed
 from tests.support.parts import need
 
+pytestmark = pytest.mark.sampled
+
 SCRIPT = "pwd; echo {version}; touch notes; cat notes; echo $JOBD_JOB_ID >>notes; date >result"
 # The flags that choose a folder, and the keys that do the same.
 FOLDERS = {

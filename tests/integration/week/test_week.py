@@ -47,6 +47,7 @@ def jobctl(node, tmp_path, monkeypatch, capfdbinary):
     return InProcess(capfdbinary)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", _SEEDS)
 @pytest.mark.timeout(600)
 def test_a_week_goes_as_in_a_shell(seed, node, jobctl, tmp_path, request):

@@ -22,6 +22,7 @@ def test_a_week_in_a_workspace_goes_as_in_a_shell(seed, new_week):
         assert week.stops.keys() == STOPS
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", chosen_seeds() or [0])
 @pytest.mark.timeout(600)
 def test_twenty_ordinary_days_need_no_answer(seed, new_week):

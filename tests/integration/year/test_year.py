@@ -10,7 +10,7 @@ from tests.integration.year.growth import keys_by_kind
 from tests.integration.year.machines import LIBFAKETIME
 from tests.support.parts import need
 
-pytestmark = pytest.mark.timeout(400)
+pytestmark = [pytest.mark.timeout(400), pytest.mark.thorough]
 
 _OF_WORK = {"job", "spec", "run", "step", "result", "output", "fileset", "fileref", "definition"}
 

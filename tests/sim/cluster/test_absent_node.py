@@ -7,6 +7,8 @@ from actors.model.gpu import Card, GpuRequest
 from actors.model.spec import Checkpoint, NodeLost
 from tests.sim.cluster.home import PC, Home
 
+pytestmark = pytest.mark.sampled
+
 AGAIN = NodeLost.default(idempotent=True)
 AWAY_S = 135  # longer than the default `node_lost.wait`
 

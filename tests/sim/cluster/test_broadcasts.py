@@ -22,6 +22,8 @@ from tests.sim.cluster.simulation import Campaign, Simulation, run_seed
 from tests.sim.cluster.tempo_order import TempoOrder
 from tests.sim.marks import slow_except
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture(autouse=True)
 def _current_nodes(monkeypatch: pytest.MonkeyPatch) -> None:

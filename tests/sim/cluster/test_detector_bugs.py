@@ -12,7 +12,7 @@ from actors.core.timing.cluster_clock import ClusterClock
 from tests.sim.cluster import test_clocks as clocks
 from tests.sim.cluster import test_failure_detection as detection
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.thorough]
 
 Bug = Callable[[pytest.MonkeyPatch], None]
 

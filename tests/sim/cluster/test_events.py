@@ -20,12 +20,14 @@ from tests.sim.cluster.events import FAULTS, run_events
 from tests.sim.marks import slow_except
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("fault", slow_except(FAULTS, "kill"))
 def test_each_event_starts_one_job_and_is_delivered(fault: str) -> None:
     outcome = run_events(1, fault)
     assert not outcome.letter, outcome.text
 
 
+@pytest.mark.sampled
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_each_event_has_the_filter_of_its_time(fault: str) -> None:
@@ -54,6 +56,7 @@ def _stale_present(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Writer, "catch_up", at_once)
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("plant", [_newest_filter, _stale_present])
 def test_a_planted_bug_in_edits_is_seen(
@@ -99,6 +102,7 @@ def _new_id(patch: pytest.MonkeyPatch) -> None:
     patch.setattr("actors.controllers.hooks.outgoing", renamed)
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "fault", "letter"),

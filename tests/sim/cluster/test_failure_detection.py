@@ -21,6 +21,8 @@ from tests.sim.cluster.host import at
 from tests.sim.cluster.nodes import TIMEOUT_MS, Cluster
 from tests.sim.marks import slow_except
 
+pytestmark = pytest.mark.sampled
+
 TIMEOUT_S = TIMEOUT_MS / 1000
 
 

@@ -20,6 +20,8 @@ from tests.sim.cluster.tempo_order import TempoOrder
 from tests.sim.cluster.workload import draw_placed_spec
 from tests.support.seeds import chosen_seeds
 
+pytestmark = pytest.mark.sampled
+
 _GATE_KINDS = {"cluster", "node", "session"}
 
 

@@ -260,6 +260,7 @@ _SHOWN_BY = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_seen(name: str) -> None:
     with planted(name), pytest.raises((AssertionError, ViolationError)):

@@ -19,6 +19,8 @@ from tests.sim.cluster import host
 from tests.sim.cluster.nodes import Cluster
 from tests.sim.cluster.scenarios import _Cluster
 
+pytestmark = pytest.mark.sampled
+
 KEYS = [keys.kv("reminders", f"{i}") for i in range(20)]
 COMMIT_MS = 150
 

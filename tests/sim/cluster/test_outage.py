@@ -65,12 +65,14 @@ BUGS = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("restarts", slow_except([False, True], True))
 @pytest.mark.parametrize("story", slow_except(outage.STORIES, outage.cancel_after_game))
 def test_the_rules_hold(story, restarts):
     story(restarts)
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_seen(name, monkeypatch):

@@ -18,6 +18,7 @@ def _submit(cluster, name, takes_ms, **more):
     cluster.run_for(1)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", slow_except(range(3), 2))
 def test_only_one_node_makes_room_for_a_request(seed):
     cluster = ServerCluster(seed, SharedOrder)

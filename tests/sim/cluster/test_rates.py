@@ -12,7 +12,7 @@ from actors.model.codec import SCHEMA
 from actors.model.spec import Concurrency, NodeLost, Placement
 from tests.sim.cluster.scenarios import _Cluster
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 RATE = Concurrency("api", 6, per_ms=10_000)
 
 

@@ -29,6 +29,7 @@ def _is_in_mode_requeue(view, node):
     return view.get(keys.node(node)).record.drain == "requeue"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("module", "name", "planted", "letter"),
     [

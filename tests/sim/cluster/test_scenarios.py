@@ -31,6 +31,7 @@ def test_a_cluster_keeps_its_promises(name: str) -> None:
     SCENARIOS[name]()
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_seen(name: str) -> None:

@@ -115,6 +115,7 @@ def _set_clock(cluster: Cluster) -> None:
     cluster.machines[cluster.home("s0")].clock.off_ms += 3_600_000
 
 
+@pytest.mark.sampled
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "after_s"),

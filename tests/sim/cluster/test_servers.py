@@ -56,6 +56,7 @@ def test_no_request_fails_whichever_way_it_races_with_an_idle_stop():
     assert min(firsts["request"], firsts["stop"], firsts["stop, at the node"]) > 2, firsts
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("fault", slow_except(FAULTS, "kill"))
 def test_requests_end_and_servers_recover_after_a_fault(fault):
     outcome = run_servers(1, fault)
@@ -275,6 +276,7 @@ def _no_backoff(patch):
     patch.setattr(Server, "next_start_ms", lambda *_: 0)
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "scenario", "letter"),

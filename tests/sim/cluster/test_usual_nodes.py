@@ -21,6 +21,7 @@ def _unless_absent(view, node):
     return "" if nodes.absence_of(view, node.id) else node.id
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("module", "name", "bug", "letter"),
     [

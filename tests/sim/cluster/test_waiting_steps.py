@@ -15,6 +15,8 @@ from tests.sim.cluster.simulation import Simulation
 from tests.sim.cluster.tempo_order import TempoOrder
 from tests.sim.node.receiver import SimReceiver
 
+pytestmark = pytest.mark.sampled
+
 _RUNS = 100
 _PIPELINE = {
     "name": "p",

@@ -7,6 +7,8 @@ import pytest
 from tests.sim.consensus.explorations import SCOPES, explore
 from tests.sim.marks import slow_except
 
+pytestmark = pytest.mark.sampled
+
 WHOLE = {  # scope: how many states it has
     "3: 1 command, 1 recovery": 1_500,
     "3: 2 commands": 500,

@@ -33,12 +33,14 @@ PROFILES = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
 def test_it_is_seen(name: str) -> None:
     assert hunt(name, SEEDS, SEARCHED_FROM.get(name, 0)) is not None
 
 
+@pytest.mark.sampled
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PROFILES)
 def test_without_a_bug_nothing_is_seen(name: str) -> None:

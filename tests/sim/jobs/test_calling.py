@@ -41,11 +41,13 @@ def problem_of(node, job_id):
     return behind_waiters(given.state, node.scheduler.rooms, [keys.job(job_id)], given.now)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", slow_except([1, 2, 3, 4], 1))
 def test_functions_call_each_other(seed):
     Calling(seed).run()
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "name", "bug", "broken"),

@@ -63,6 +63,7 @@ def test_no_race_loses_or_shares_a_checkpoint(seeds):
     assert longest > 3
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):

@@ -26,6 +26,7 @@ def test_no_schedule_breaks_an_invariant():
     assert swept.coverage["finish with the claim of the next job"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", HANDED_JOBS.bugs)
 def test_a_planted_bug_is_seen(name):
     seed, invariant = SEEN[name]

@@ -51,6 +51,7 @@ def test_no_move_loses_a_saved_step():
     assert sum(each.arrivals for each in journeys) > 200
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):

@@ -23,6 +23,7 @@ def test_no_window_has_too_many_starts():
     assert swept.coverage["permit of an evicted job"]
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RATED_JOBS.bugs)
 def test_a_planted_bug_is_seen(name):

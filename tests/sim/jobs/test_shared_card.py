@@ -13,11 +13,13 @@ from tests.sim.marks import slow_except
 from tests.sim.outcome import broken_by
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", slow_except([0, 158, 208, 376, 696, 968], 0))
 def test_jobs_and_servers_share_a_gpu(seed):
     SharedCard(seed).run()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", slow_except([0, 7, 12, 13, 15], 0))
 def test_reused_workers_share_it_too(seed):
     card = SharedCard(seed, with_calls=True)
@@ -25,6 +27,7 @@ def test_reused_workers_share_it_too(seed):
     assert card.seen["reused worker"] and card.seen["dismissed worker"]
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "name", "bug", "letter"),
@@ -45,6 +48,7 @@ def test_a_planted_bug_of_workers_is_detected(where, name, bug, letter, monkeypa
 SEARCHED_FROM = {"S-c": 1, "S-d": 2, "S-e": 1}
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "name", "bug", "letter"),

@@ -29,6 +29,7 @@ SEARCHED_FROM = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STEERED_JOBS.bugs)
 def test_a_planted_bug_is_seen(name):

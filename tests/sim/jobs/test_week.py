@@ -17,6 +17,7 @@ def test_one_day_breaks_no_invariant():
     assert week.finished == 4 and week.interruptions
 
 
+@pytest.mark.sampled
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_requests_are_served_and_trainings_finish_in_order(seed):
@@ -26,6 +27,7 @@ def test_requests_are_served_and_trainings_finish_in_order(seed):
     assert week.requests > 80 and week.interruptions > 60
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "name", "bug", "letter"),

@@ -54,6 +54,7 @@ def test_runs_take_turns_and_lose_nothing(seeds):
     assert sum(turns.arrivals for turns in played) >= seeds // 10
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):

@@ -6,7 +6,7 @@ import pytest
 
 from tests.sim.node.bugs import BUGS, hunt
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.thorough]
 SEEDS = 300
 
 

@@ -14,6 +14,8 @@ from actors.model.spec import Concurrency, Placement
 from tests.sim.marks import slow_except
 from tests.sim.node.driving import ask, started, state_of, submit, with_
 
+pytestmark = pytest.mark.sampled
+
 KEY, OTHER = Concurrency("card", 1), Concurrency("other", 1)
 
 

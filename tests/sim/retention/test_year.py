@@ -70,6 +70,7 @@ BUGS = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("bug", BUGS)
 def test_the_oracles_find_a_planted_bug(monkeypatch, bug) -> None:
     monkeypatch.setattr(*BUGS[bug])

@@ -19,6 +19,7 @@ def test_scenario(name: str) -> None:
         SCENARIOS[name]()
 
 
+@pytest.mark.thorough
 @pytest.mark.slow
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_breaks_an_invariant(name: str) -> None:

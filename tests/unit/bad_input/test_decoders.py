@@ -53,6 +53,8 @@ from tests.unit.bad_input.specs import (
 )
 from tests.unit.bad_input.variants import VALUES, damaged, sample_size
 
+pytestmark = pytest.mark.sampled
+
 NOW_MS = 1_800_000_000_000
 JSON = json.dumps(DATA | {"id": "a", "source": "b"}).encode()
 PARTS = b'--b\r\nContent-Disposition: form-data; name="payload"\r\n\r\n%s\r\n--b--' % JSON

@@ -37,7 +37,7 @@ from tests.unit.bad_input.variants import (
     with_value,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 ROUTES = operations()
 SAMPLE = 4  # cases of each request

@@ -29,6 +29,8 @@ from tests.unit.cli.applied_folder import (
 )
 from tests.unit.http.facade import facade
 
+pytestmark = pytest.mark.sampled
+
 NAMES = "abcd"
 EDITS = 14
 FOLDERS = ("", "", "etl/", "etl/old/")

@@ -20,7 +20,7 @@ from tests.support.jobctl import InProcess
 from tests.support.parts import need
 from tests.unit.http.facade import Facade
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 # What a shell of somebody who types needs to have; bash is on every machine that runs JobD.
 BASH = """

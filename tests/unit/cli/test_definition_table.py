@@ -9,6 +9,8 @@ import pytest
 from tests.unit.cli.applied_folder import AT, CRON, EVENT, Folder, job, pipeline, webhook
 from tests.unit.pipelines.over_http import advance, end
 
+pytestmark = pytest.mark.sampled
+
 # The spec, its noun, and the noun under which it is paused, if it can be.
 KINDS = {
     "manual job": (job("a", "manual"), "trigger", "trigger"),

@@ -11,7 +11,7 @@ from tests.unit.http.members import set_level
 from tests.unit.memory.topics import topics_of
 from tests.unit.pipelines.over_http import advance, end
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 STEP = {"type": "command", "cmd": "true"}
 ONCE = STEP | {"retry": {"max_attempts": 1}}

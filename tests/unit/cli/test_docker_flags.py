@@ -14,6 +14,8 @@ from jobd.cli.jobs.job_create import run
 from tests.support.parts import need
 from tests.unit.cli.jobs import spec_of
 
+pytestmark = pytest.mark.sampled
+
 GIB = 2**30
 
 

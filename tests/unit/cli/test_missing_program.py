@@ -14,6 +14,8 @@ from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.pipelines.over_http import DEMO, YAML
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture(autouse=True)
 def no_programs(monkeypatch: pytest.MonkeyPatch) -> None:

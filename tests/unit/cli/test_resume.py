@@ -24,6 +24,8 @@ from tests.unit.http.jobs import submit
 from tests.unit.jobs.file_sets import A
 from tests.unit.rules.work import set_level
 
+pytestmark = pytest.mark.sampled
+
 SCRIPT = '# /// script\n# dependencies = ["six==%s"]\n# ///\n'
 
 

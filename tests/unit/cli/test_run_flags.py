@@ -15,6 +15,8 @@ from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.overrides import overridden
 from tests.unit.cli.jobs import newest, spec_of
 
+pytestmark = pytest.mark.sampled
+
 
 @pytest.fixture(autouse=True)
 def files(tmp_path, monkeypatch):

@@ -15,7 +15,7 @@ from tests.support.jobctl import MODULE, Jobctl
 from tests.unit.cli.jobs import worker
 from tests.unit.http.facade import Facade
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 
 def _shell(served: Facade, line: str) -> subprocess.CompletedProcess[bytes]:

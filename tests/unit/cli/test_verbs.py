@@ -20,6 +20,8 @@ from jobd.cli.verbs.kinds import KINDS, VERBS, verbs_of
 from tests.unit.cli.jobs import newest, spec_of, worker
 from tests.unit.pipelines.over_http import advance, end, put, trigger
 
+pytestmark = pytest.mark.sampled
+
 JOB = {"name": "a", "type": "command", "cmd": "true"}
 CRON = {"cron": "0 3 * * *"}
 DEMO = b"name: demo\ninputs: {properties: {n: {}, m: {}}}\njobs: {one: {type: command, cmd: ls}}"

@@ -21,6 +21,8 @@ from actors.model import keys
 from actors.model.job import TERMINAL
 from tests.unit.deploys.shop import CLOUD, PC, Shop, schedule
 
+pytestmark = pytest.mark.sampled
+
 
 class Race(Shop):
     """A version's code says on which node it fails to import."""

@@ -16,6 +16,8 @@ from jobd.files.dataset_push import push
 from jobd.files.downloads.dataset_download import download_dataset
 from tests.support.tables import table
 
+pytestmark = pytest.mark.sampled
+
 MIB = limits.FILE_CHUNK_BYTES
 SIZES = {**{f"a/{n:02}": 100_000 for n in range(30)}, "large": 6 * MIB + 5, "z/last": 7}
 

@@ -68,6 +68,7 @@ def listed_by_git(folder):
     return sorted(path for path in listed.split("\0") if (folder / path).is_file())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "seeds", [range(8), pytest.param(range(8, 150), marks=pytest.mark.slow)], ids=["few", "many"]
 )
@@ -93,6 +94,7 @@ def test_random_repositories_are_sent_as_git_lists_them(tmp_path, home, monkeypa
                 assert sent(folder) == listed, f"seed {seed}, in {folder}, without Git"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "rules",
     [

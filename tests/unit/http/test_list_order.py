@@ -16,6 +16,8 @@ from jobd.api.pipelines.run_list import RunList
 from tests.unit.http.jobs import forget, submit
 from tests.unit.pipelines.over_http import advance, end, evicted, put, trigger
 
+pytestmark = pytest.mark.sampled
+
 
 class Jobs:
     """Eight finished jobs, newest first."""

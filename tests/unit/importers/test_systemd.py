@@ -15,6 +15,8 @@ from jobd.cli.base.failure import Failure
 from jobd.cli.importers.systemd import read_timer
 from jobd.cli.importers.systemd_time import cron_of
 
+pytestmark = pytest.mark.sampled
+
 # systemd 252 itself drops a time at the end of a day or month for uneven steps, such as `*:7/25`.
 EVENTS = (
     "minutely|hourly|daily|weekly|monthly|quarterly|semiannually|yearly|daily UTC|*:0/15|*:7/20|"

@@ -10,7 +10,7 @@ from actors.model.gpu import Card
 from tests.unit.jobs.gpu_invariants import all_run_in_the_end, check, request
 from tests.unit.jobs.gpu_node import GIB, GpuNode, card
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 SEQUENCES = 500
 _STEPS = 20

@@ -17,7 +17,7 @@ from tests.support.nvml.profiles import BROWSER, GAME, GPU_IS_LOST, PROFILES, UN
 from tests.unit.jobs.gpu_invariants import all_run_in_the_end, check, request
 from tests.unit.jobs.gpu_node import GpuNode
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 SEQUENCES = 20
 _STEPS = 25

@@ -27,6 +27,8 @@ from tests.sim.jobs.worker_node import WorkerNode
 from tests.unit.jobs.given import NODE
 from tests.unit.jobs.gpu_node import GIB
 
+pytestmark = pytest.mark.sampled
+
 WHOLE = GpuRequest()
 
 

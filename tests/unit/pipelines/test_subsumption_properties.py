@@ -11,6 +11,8 @@ from jsonschema import Draft202012Validator
 from actors.core.pipeline_spec import subsumes
 from tests.support.properties import examples, given
 
+pytestmark = pytest.mark.thorough
+
 _SCALARS = st.one_of(
     st.none(), st.booleans(), st.integers(-3, 3), st.sampled_from(["", "a", "bb", 1.5])
 )

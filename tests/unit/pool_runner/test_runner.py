@@ -20,6 +20,8 @@ from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure
 
+pytestmark = pytest.mark.sampled
+
 KEY = "attempt/a/00000/0001"
 SECRET = "hunter2-hunter2"
 LAUNCH = Launch(argv=("true",), pool=InPool(), secrets=SecretValues({"KEY": SECRET}))

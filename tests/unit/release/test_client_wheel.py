@@ -52,6 +52,7 @@ def test_the_client_needs_only_what_it_declares(site):
     assert not [each for each in (site / "jobd/ui").iterdir() if each.name in ("static", "web")]
 
 
+@pytest.mark.thorough
 def test_a_missing_extra_is_named(site):
     code = (
         "from jobd.files.choosing.ignore_files import *; read_ignore_file(Path('jobd/py.typed'), 0)"
@@ -59,12 +60,14 @@ def test_a_missing_extra_is_named(site):
     assert "ConfigError: sending a project or a folder needs dulwich" in run(site, code).stderr
 
 
+@pytest.mark.thorough
 def test_a_client_without_the_packages_of_a_node_skips_local_listeners(site):
     assert (
         run(site, "import jobd.client.local_network as m; print(m._nearby([1]))").stdout == "{}\n"
     )
 
 
+@pytest.mark.thorough
 def test_both_wheels_get_a_warning_but_the_names_that_a_node_supplies_do_not(site, tmp_path):
     for package in "jobd", "actors":
         (tmp_path / package).symlink_to(site / package)

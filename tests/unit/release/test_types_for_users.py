@@ -13,7 +13,7 @@ from zipfile import ZipFile
 
 import pytest
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.thorough]
 
 ROOT = Path(__file__).parents[3]
 BUILT = shutil.ignore_patterns("node_modules", ".next", "out", "static", "__pycache__")

@@ -33,7 +33,7 @@ from tests.unit.rules.parents import (
     Family,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 TIMEOUTS = ("timeout", "idle_timeout", "total_timeout")
 INTERRUPTIONS = ("hold", "drain", "reboot", "lost node")
 RETRY = {"retry": {"max_attempts": 3, "delay": "1ms"}}

@@ -267,6 +267,7 @@ def times_shown(served, jobctl, caplog, code, client, line, call):
     return len(lines)
 
 
+@pytest.mark.sampled
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "client", "is_ignored"), cases(Sent, lambda row: BOTH if row.in_python else JOBCTL)
@@ -278,6 +279,7 @@ def test_a_notice_about_sending(served, jobctl, caplog, code, client, is_ignored
     assert times_shown(served, jobctl, caplog, code, client, *action) == (0 if is_ignored else 1)
 
 
+@pytest.mark.sampled
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "client", "is_ignored"), cases(Scene, attrgetter("clients"), attrgetter("has_spec"))

@@ -26,7 +26,7 @@ from tests.unit.http.jobs import forget
 from tests.unit.rules.starts import PROJECT
 from tests.unit.rules.work import set_level
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 SWEPT = "--lr {lr} --seed {seed}"
 

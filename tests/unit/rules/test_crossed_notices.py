@@ -43,7 +43,7 @@ from tests.support.crossing import crossed
 from tests.unit.rules.starts import DAY_MS, STARTS, TYPES, WORKER, Case, accepted_cases, site_of
 from tests.unit.rules.work import set_level
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 OF_SPEC, OF_SUPERVISOR = "unexpanded_variable", "process_out_of_memory"
 OF_FOLDER = ("workspace_files_replaced", "unmatched_artifacts")

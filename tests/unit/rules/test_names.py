@@ -37,7 +37,7 @@ from tests.unit.rules.namesakes import BETWEEN, DEFINED, ELSEWHERE, FILES, HERE,
 from tests.unit.rules.project import COMMAND
 from tests.unit.rules.work import on_terminal, open_tasks
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 # What each command needs of a name. `{}` is the name's place, if that isn't the end.
 NEEDS = {
@@ -273,6 +273,7 @@ def test_a_name_of_several_other_folders_is_refused(desk_for):
     check_refusal(desk.ask("logs"), *desk.jobs)
 
 
+@pytest.mark.thorough
 def test_a_job_without_files_keeps_its_name_in_a_project(desk_for):
     desk = desk_for("two projects")
     desk.node.clock.time_ms += 1000
@@ -291,6 +292,7 @@ def test_a_name_that_fits_two_scripts_changes_neither(desk_for):
     assert desk.ask("cancel").taken == desk.jobs[0].id
 
 
+@pytest.mark.thorough
 def test_a_name_that_means_its_newest_job_needs_no_word(desk_for):
     desk = desk_for()
     desk.add(HERE)
@@ -299,6 +301,7 @@ def test_a_name_that_means_its_newest_job_needs_no_word(desk_for):
     assert desk.jobctl("logs", "work", code=0).err == ""
 
 
+@pytest.mark.thorough
 def test_a_failure_after_a_success_needs_an_id(desk_for):
     desk = desk_for()
     desk.add(HERE)
@@ -308,6 +311,7 @@ def test_a_failure_after_a_success_needs_an_id(desk_for):
     assert f"jobctl job keep {desk.jobs[0].id}" in desk.ask("job keep").said
 
 
+@pytest.mark.thorough
 def test_an_output_is_a_result_to_keep(desk_for):
     desk = desk_for()
     desk.add(HERE)
@@ -319,6 +323,7 @@ def test_an_output_is_a_result_to_keep(desk_for):
     assert f"job/{job_id} kept" in desk.jobctl("job", "keep", "work", code=0).err
 
 
+@pytest.mark.thorough
 def test_a_retry_takes_the_place_of_its_job_in_a_sweep(desk_for):
     desk = desk_for()
     desk.add_sweep([3, 4, 0])
@@ -328,6 +333,7 @@ def test_a_retry_takes_the_place_of_its_job_in_a_sweep(desk_for):
         desk.jobctl("wait", "work", code=code)
 
 
+@pytest.mark.thorough
 def test_waiting_for_a_sweep_prints_the_job_that_decides(desk_for):
     desk = desk_for()
     desk.add_sweep([0, 3, 0])
@@ -337,6 +343,7 @@ def test_waiting_for_a_sweep_prints_the_job_that_decides(desk_for):
     desk.jobctl("wait", desk.jobs[2].id, code=0)
 
 
+@pytest.mark.thorough
 def test_an_app_is_shown_by_its_name(served, jobctl, caplog, desk_for):
     desk_for()
     case = starts.Case("python", "deploy", "hand", "only node", "pipe")
@@ -344,6 +351,7 @@ def test_an_app_is_shown_by_its_name(served, jobctl, caplog, desk_for):
     assert jobctl("get", "shop", code=0).text == jobctl("get", "app/shop", code=0).text
 
 
+@pytest.mark.thorough
 def test_a_sweep_whose_ids_fit_no_url_is_compared_by_name(jobctl):
     values = ",".join(map(str, range(210)))
     grid = ("--sweep", f"n={values}", "--sweep", "m=a,b")
@@ -352,6 +360,7 @@ def test_a_sweep_whose_ids_fit_no_url_is_compared_by_name(jobctl):
         assert len(jobctl("job", "compare", name, "-o", "name", code=0).text.split()) == size
 
 
+@pytest.mark.thorough
 def test_a_sweep_is_waited_for_as_it_is_submitted(desk_for, monkeypatch):
     desk, call = desk_for(), CommandClient.call
 
@@ -368,6 +377,7 @@ def test_a_sweep_is_waited_for_as_it_is_submitted(desk_for, monkeypatch):
     assert len(json.loads(ran.text)["items"]) == 2 and "downloads nothing" in ran.err
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("start", ["start", "step"])
 def test_a_terminal_shows_a_definition_above_its_newest_work(desk_for, start):
     desk = desk_for("newer elsewhere", start)
@@ -400,6 +410,7 @@ def test_a_retry_repeats_no_success_while_status_lists_a_failure(desk_for, spec,
     assert (ran.code, started[0] in ran.err) == ((0, False) if is_seen else (64, True))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("start", ["start", "event", "backfill", "step"])
 @pytest.mark.parametrize("days", [0, 2])
 def test_get_retry_and_status_forget_a_failure_once_its_retry_has_succeeded(desk_for, start, days):

@@ -50,6 +50,8 @@ from tests.unit.rules.places import (
 )
 from tests.unit.rules.work import change, on_terminal, open_tasks
 
+pytestmark = pytest.mark.sampled
+
 ONE_OFFS = ("hand", "delay", "sweep", "call", "broadcast", "retry", "resume")
 PLACEMENTS = {"none": {}, "pin": {"node": "cloud"}, "spread": {"spread": True}}
 DIMENSIONS = {

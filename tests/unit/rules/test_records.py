@@ -262,6 +262,7 @@ def test_every_job_type_has_cases():
     assert {spec["type"] for spec in JOBS.values()} == JOB_TYPES.keys()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("case", cases(), ids="-".join)
 def test_each_record_is_processed_or_counted_with_its_recovery(shop, case):
     if case.place == "worker":

@@ -33,7 +33,7 @@ from tests.support.seeds import chosen_seeds
 from tests.unit.memory.health import deliver_alerts, record_health
 from tests.unit.rules.work import JOB, on_terminal, open_tasks, set_level, settle
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 ZONE = "Pacific/Auckland"  # where the run's day isn't that of UTC
 HOUR_MS = 3_600_000
 COMMAND = re.compile(r"`jobctl (schedule backfill etl --from (\S+) --to (\S+))`")

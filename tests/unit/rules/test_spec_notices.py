@@ -459,6 +459,7 @@ def test_each_code_has_a_row():
     )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("code", "case", "client", "is_ignored"), list(_cases()))
 def test_a_warning_is_shown_once_unless_its_spec_ignores_it(
     clients, code, case, client, is_ignored

@@ -31,7 +31,7 @@ from tests.unit.memory.topics import topics_of
 from tests.unit.rules.project import COMMAND, FILES, NEW, OLD, write_project
 from tests.unit.rules.work import on_terminal, open_tasks, set_level, settle
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 KINDS = {
     "saved job": "manual",

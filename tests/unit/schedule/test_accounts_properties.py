@@ -14,6 +14,8 @@ from actors.core.store.txn import Txn
 from actors.model.job import TERMINAL
 from tests.unit.schedule.scheduled import KEY, NAME, Scheduled
 
+pytestmark = pytest.mark.sampled
+
 POLICIES = ("skip", "queue_one", "queue_all", "cancel_previous", "allow")
 
 

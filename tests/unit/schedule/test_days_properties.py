@@ -10,6 +10,8 @@ import pytest
 
 from actors.core.recurrence.cron import next_local
 
+pytestmark = pytest.mark.sampled
+
 YEARS = range(2020, 2032)  # each month begins on each day of the week
 Month = list[datetime.date]
 

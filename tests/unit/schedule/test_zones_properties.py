@@ -21,6 +21,8 @@ from actors.model.recurrence import Dst, Recurrence
 from tests.unit.schedule.oracle import Wanted, changes, fires
 from tests.unit.schedule.scheduled import at
 
+pytestmark = pytest.mark.sampled
+
 YEARS = range(2020, 2038)
 # both hemispheres, half an hour, two hours, negative summer time, Ramadan, a change of the date's
 # side of midnight, one change only, none

@@ -12,6 +12,8 @@ from jsonschema import Draft202012Validator
 from actors.core.spec import job_from_mapping, job_schema
 from actors.errors import InvalidSpec, TooLarge
 
+pytestmark = pytest.mark.sampled
+
 SCHEMA: Final[dict[str, Any]] = job_schema()
 VALID: Final = Draft202012Validator(SCHEMA)
 _OF_EACH_TYPE: Final[tuple[Any, ...]] = (

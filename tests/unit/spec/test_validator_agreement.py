@@ -11,7 +11,7 @@ from jsonschema import Draft202012Validator
 
 from actors.core.spec.json_schema import value_problems
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.sampled]
 
 PARTS: Final = 4  # each refers to later ones only
 TYPES: Final = ("integer", "string", "object", "array", "null", ["boolean", "string"])

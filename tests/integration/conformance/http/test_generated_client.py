@@ -12,6 +12,8 @@ import pytest
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).resolve().parents[4]
 TOOLS = ROOT / ".venv" / "schemathesis" / "bin"
 PROGRAM = """

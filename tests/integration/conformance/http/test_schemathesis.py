@@ -23,6 +23,8 @@ from actors.core.spec.job_types import JOB_TYPES
 from tests.integration.node_process import NodeProcess, until
 from tests.support.parts import need
 
+pytestmark = pytest.mark.thorough
+
 ROOT = Path(__file__).resolve().parents[4]
 TOOL = ROOT / ".venv" / "schemathesis" / "bin" / "schemathesis"
 CONFIG = Path(__file__).with_name("schemathesis.toml")
