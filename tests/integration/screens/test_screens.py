@@ -45,7 +45,6 @@ def lines_of(node, line, columns=80, **options):
     return rows_of(on_terminal(node, line, columns, code=code, **options).text)
 
 
-@pytest.mark.sampled
 @pytest.mark.parametrize("columns", [80, 120])
 @pytest.mark.parametrize("line", [*SCREENS, *REPORTS])
 def test_a_screen_fits_and_shows_no_internals(node, line, columns, monkeypatch):
