@@ -20,8 +20,11 @@ from actors.model.codec import encode
 from actors.model.dataset import Dataset
 from actors.model.file_set import FileSet
 from actors.model.ids import make_id
+from actors.model.invite import Invite
 from actors.model.provider import Provider, Rule
 from actors.model.scopes import in_effect, to_store
+from actors.model.spec import JobSpec
+from actors.model.token import RevokedToken, Token
 from jobd.api.routing.principal import authenticate, is_valid
 from jobd.api.routing.without_host import WITHOUT_HOST
 from jobd.http.app import route_table
@@ -374,3 +377,45 @@ def test_a_sign_in_rule_from_before_the_upgrade_has_host(node):
         Txn((), ((keys.provider("ci"), encode(confining)), (keys.token("t"), encode(made)))),
     )
     assert not node.do(has_ended, node.node.state, "t", 0)
+
+
+@pytest.mark.parametrize(
+    ("scopes", "words"), [(["admin", "run"], "includes it in admin"), (["read"], "lacks the scope")]
+)
+def test_host_changes_only_beside_run(node, scopes, words):
+    made = node.call("POST", "/tokens", {"name": "x", "scopes": scopes})
+    with pytest.raises(Refused, match=words):
+        node.call("POST", f"/tokens/{made['id']}/update", {"host": False})
+
+
+def test_a_token_that_is_gone_is_neither_valid_nor_updated(node):
+    text = token(node, "ann", "host")
+    connected = principal(node, text)
+    node.do(node.node.revoke, text)
+    assert not node.do(is_valid, node.node.state, connected, 0)
+    assert node.api("POST", f"/tokens/{connected.token_id}/update", {"host": True}).status == 404
+
+
+def test_an_expired_token_is_not_listed(node):
+    node.do(node.node.mint, "run", expires_ms=1)
+    assert node.call("GET", "/attention")["items"] == []
+
+
+@pytest.mark.parametrize("chosen", [["run"], ["run", "host"]])
+def test_an_older_node_never_reads_a_choice_about_host(chosen):
+    """It would ignore the choice, and run the token's jobs without isolation."""
+    scopes = to_store(chosen)
+    records = (
+        Token("t", b"", scopes, 0),
+        RevokedToken("t", scopes, (), 0),
+        Invite("t", scopes, b"", 0, 0),
+        Provider("https://id", "ci", False, (Rule({}, scopes, ()),), 1),
+        JobSpec(name="j", type="wasm", confined=True),
+    )
+    assert {encode(record)[0] for record in records} == {13}
+
+
+def test_one_node_that_can_isolate_is_enough_even_if_it_is_away(node, bob):
+    node.do(node.node.record_profile)
+    node.node.executors = ("command",)
+    node.call("POST", "/jobs", JOB, token=bob)

@@ -1,4 +1,4 @@
-"""`token revoke` takes a name, and changes nothing if that name could mean another token."""
+"""`token` commands take a name, and change nothing if that name could mean another token."""
 
 from __future__ import annotations
 
@@ -6,10 +6,11 @@ import pytest
 
 from actors.core.store.txn import Txn
 from actors.model import keys
-from actors.model.codec import encode
+from actors.model.codec import SCHEMA, encode
 from actors.model.ids import make_id
 from actors.model.invite import Invite
 from jobd.client import Client
+from tests.unit.http.members import set_level
 
 pytestmark = pytest.mark.slow
 
@@ -80,3 +81,14 @@ def test_the_library_takes_a_name(served, jobctl, site):
     with Client(served.url, token=served.token) as client:
         client.tokens.revoke("site")
     assert not works(jobctl, site)
+
+
+def test_update_gives_host_to_named_tokens_and_takes_it_away(served, jobctl):
+    set_level(served, SCHEMA)
+    for name in ("ann", "bob"):
+        create(jobctl, name, "run")
+    jobctl("token", "update", "ann", "bob", "--host", code=0)
+    jobctl("token", "update", "bob", "--no-host", code=0)
+    listed = served.api("GET", "/tokens").json["items"]
+    assert [each["name"] for each in listed if "host" in each["scopes"]] == ["ann"]
+    assert "--no-host" in jobctl("token", "update", "bob", code=64).err
