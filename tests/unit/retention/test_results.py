@@ -601,15 +601,20 @@ def test_a_node_remembers_two_weeks_of_hours_and_none_in_the_future():
 # -- `jobctl job keep`
 
 
+def kept_job(id_, tasks=1):
+    return job(id_=id_) | keep(id_=id_, tasks=tasks)
+
+
 @pytest.mark.limits(KEEPS=2, KEEP_TASKS=4)
 @table(
     {
         "a job": (job(), ""),
         "only its artifacts are left": (artifacts(), ""),
         "nothing is left": ({}, "has no artifacts"),
-        "a keep is changed at the limit": (job() | keep() | keep(id_=OTHER, tasks=3), ""),
-        "one job too many": (job() | keep(id_=OTHER) | keep(id_=THIRD), "KEEPS"),
-        "one task too many": (job(tasks=2) | keep(id_=OTHER, tasks=3), "KEEP_TASKS"),
+        "a keep is changed at the limit": (job() | keep() | kept_job(OTHER, tasks=3), ""),
+        "one job too many": (job() | kept_job(OTHER) | kept_job(THIRD), "KEEPS"),
+        "deleted jobs don't count": (job() | keep(id_=OTHER) | keep(id_=THIRD), ""),
+        "one task too many": (job(tasks=2) | kept_job(OTHER, tasks=3), "KEEP_TASKS"),
         "its run's steps count": (job(tasks=4, run=RUN) | run() | step(), "KEEP_TASKS"),
     }
 )
