@@ -46,7 +46,7 @@ def test_scope_matrix(shared: Facade, client, method: str, path: str, scope: str
     lacking = shared.do(shared.node.mint, *others)
     assert client.status(method, path, token=lacking) == 403
     if not path.endswith(("/stream", "/changes")):
-        having = shared.do(shared.node.mint, scope)
+        having = shared.do(shared.node.mint, scope, "host")
         assert client.status(method, path, token=having) not in (401, 403)
 
 

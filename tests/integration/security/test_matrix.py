@@ -392,8 +392,8 @@ def test_who_may(client, tokens, invalid, path: str, method: str) -> None:
         assert status in ((200, 400, 404, 503) if is_public else (401,))
     for role, token in tokens:
         needs_host = route.operation in ("delete_module", "give_new_defaults")
-        needed = {route.scope, "run"} if needs_host else {route.scope}  # a stored run includes host
-        if is_public or needed <= role or "admin" in role:
+        lacks_host = needs_host and role.isdisjoint(("run", "host"))  # a stored run includes host
+        if is_public or (route.scope in role and not lacks_host) or "admin" in role:
             if route.produces != SSE:  # of no job: an open stream has no status to wait for
                 assert client.status(method, concrete, token) not in (401, 403, 405)
         else:
