@@ -192,6 +192,12 @@ class Tokens(Section[C]):
         return Ops.list_dependents(token_id).into_items(DependentsPage)
 
     @verb
+    def update(self, token_id: str, *, host: bool) -> Flow[None]:
+        """Give a token, by its id or name, the scope `host`, or take it away. Raises Conflict."""
+        token_id = yield from token_id_of(token_id)
+        yield Ops.update_token(token_id, body=json_of({"host": host}))
+
+    @verb
     def revoke(
         self, token_id: str, *, recursive: bool = False, replace_with: str | None = None
     ) -> Flow[None]:

@@ -76,8 +76,9 @@ class Namesakes:
         if kind == "job":
             self._served.do(self._served.node.run, id_, code=1)
             return
-        end(self._served, id_, "deploy")
-        end(self._served, id_, "smoke", good=False)
+        now_ms = self._served.node.clock.time_ms  # or their logs would have expired
+        end(self._served, id_, "deploy", now_ms=now_ms)
+        end(self._served, id_, "smoke", good=False, now_ms=now_ms)
 
     def read(self, work):
         return self._served.api("GET", "/" + work.replace("/", "s/")).json

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from actors.errors import NotFound, PreconditionFailed
+from actors.model.codec import SCHEMA
 from jobd.client import Client
+from tests.unit.http.members import set_level
 from tests.unit.pipelines.over_http import DEMO
 
 JOB = {"name": "a", "type": "command", "cmd": "true"}
@@ -59,6 +61,15 @@ def test_identity_providers(client: Client) -> None:
     assert [each["spec"]["audience"] for each in client.sso.list()] == ["ci"]
     client.sso.delete("ci")
     assert client.sso.list() == []
+
+
+def test_a_token_gets_and_loses_host(served, client: Client) -> None:
+    set_level(served, SCHEMA)
+    client.tokens.create("bob", ["run"])
+    for host in (True, False):
+        client.tokens.update("bob", host=host)
+        (bob,) = (each for each in client.tokens.list() if each.name == "bob")
+        assert ("host" in bob.scopes) == host
 
 
 def test_a_login_link_is_revoked(client: Client) -> None:

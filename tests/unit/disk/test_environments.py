@@ -3,12 +3,12 @@
 import asyncio
 import fcntl
 import os
-from types import SimpleNamespace
 
 import pytest
 
 from actors.backends.disk_users.environments import Environments
 from actors.errors import Conflict
+from actors.model.spec import JobSpec
 
 
 @pytest.fixture
@@ -25,7 +25,7 @@ def listed(root, running=dict):
 
 
 def python_job(isolated):
-    return lambda: {"7": SimpleNamespace(type="python", isolated=isolated)}
+    return lambda: {"7": JobSpec(name="j", type="python", isolated=isolated)}
 
 
 def delete(root, item):

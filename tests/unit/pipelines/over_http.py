@@ -52,7 +52,9 @@ def trigger(served: Facade, **inputs: Any) -> str:
     return run_id
 
 
-def end(served: Facade, run_id: str, step: str, *, good: bool = True, output: str = "") -> None:
+def end(
+    served: Facade, run_id: str, step: str, *, good: bool = True, output: str = "", now_ms: int = 2
+) -> None:
     """Play an executor for the job of a step, then the run's entity."""
 
     def play() -> None:
@@ -62,9 +64,9 @@ def end(served: Facade, run_id: str, step: str, *, good: bool = True, output: st
             job = entry.record
             if (job.run, job.step) != (run_id, step) or job.state in TERMINAL:
                 continue
-            running = move(job, "claim", "running", now_ms=1, n=1)
+            running = move(job, "claim", "running", now_ms=now_ms - 1, n=1)
             cause, target = ("succeed", "succeeded") if good else ("fail", "failed")
-            done: Any = move(running, cause, target, now_ms=2, reason="exit")  # type: ignore[arg-type]
+            done: Any = move(running, cause, target, now_ms=now_ms, reason="exit")  # type: ignore[arg-type]
             ops = [(key, encode(done))]
             if output:
                 text = output.encode()
