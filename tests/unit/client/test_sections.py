@@ -63,8 +63,8 @@ def test_identity_providers(client: Client) -> None:
     assert client.sso.list() == []
 
 
-def test_a_token_gets_and_loses_host(served, client: Client) -> None:
-    set_level(served, SCHEMA)
+def test_a_token_gets_and_loses_host(door, client: Client) -> None:
+    set_level(door, SCHEMA)
     client.tokens.create("bob", ["run"])
     for host in (True, False):
         client.tokens.update("bob", host=host)
