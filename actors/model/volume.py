@@ -11,6 +11,7 @@ VOLUME_SCHEMA: Final = 13
 # The scopes of volumes. A node keeps those of each scope apart, even if they have the same name.
 CONTAINER: Final = "container"
 ISOLATED: Final = "isolated"
+CONFINED: Final = "confined"  # of the isolated jobs of tokens without `host`
 HOME: Final = "home"
 USER: Final = "user:"  # followed by the `user` of a command or a Python job
 

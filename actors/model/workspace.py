@@ -31,3 +31,4 @@ class Workspace(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     deleting: tuple[str, ...] | None = None  # once deleted: the nodes that may still have a copy
     removed_node: str = ""  # the name of a removed `node`, only for people
     earlier_run: str = ""  # the last job that may have started there before the latest claim
+    is_confined: bool = False  # a confined run has had it

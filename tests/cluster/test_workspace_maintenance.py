@@ -8,7 +8,7 @@ import shutil
 import pytest
 
 from actors.core.files.volumes import CACHES, VOLUME_PREFIX
-from actors.core.supervisor.isolation import ISOLATED_HOME
+from actors.core.supervisor.isolation import ISOLATED_HOMES
 from tests.cluster.home import MIB, home_with
 from tests.integration.node_process import until
 from tests.support.jobctl import Jobctl
@@ -81,7 +81,7 @@ def test_a_removed_node_that_follows_its_advice_brings_its_workspace_back(tmp_pa
         pc.node.launch()
         advice = until(lambda: re.search(r"if this node was removed.*", pc.node.log()))[0]
         pc.node.end()
-        homes = (".", ISOLATED_HOME)  # the first is that of an older service
+        homes = (".", *ISOLATED_HOMES.values())  # the first is that of an older service
         volumes = [*(f"{each}/{CACHES}/{VOLUME_PREFIX}a" for each in homes), "containers/volumes/a"]
         for volume in volumes:
             (pc.node.data / volume).mkdir(parents=True)

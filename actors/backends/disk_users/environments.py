@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Final
 
 from actors.backends.disk_users.directories import size_of
 from actors.backends.python.environments.cache import CACHE, used_wheels
@@ -18,37 +17,36 @@ from actors.backends.python.environments.retention import (
     trim_cache,
 )
 from actors.core.disk.disk_users import DiskItem, RunningJobs
+from actors.core.supervisor.isolation import ISOLATED_HOMES, isolation_scope
 from actors.errors import Conflict
 from actors.model.spec import JobSpec
 
-_ISOLATED: Final = "isolated"
-
 
 class Environments:
-    """Implements `DiskUser`. `root` has a folder for each user, and one for isolated jobs."""
+    """Implements `DiskUser`. `root` has a folder for each user, and for each scope of isolation."""
 
     def __init__(self, root: Path, running: RunningJobs, isolates_all: bool = False) -> None:
         self._isolates_all = isolates_all
         self._root = root
         self._running = running
 
-    def _jobs(self) -> dict[bool, str]:
-        """Name the jobs that may be using an environment, by whether it is an isolated one."""
-        jobs: dict[bool, list[str]] = {False: [], True: []}
+    def _jobs(self) -> dict[str, str]:
+        """Name the jobs that may be using an environment, by its scope."""
+        jobs: dict[str, list[str]] = {scope: [] for scope in ("", *ISOLATED_HOMES)}
         for job, spec in self._running().items():
             if _may_have_one(spec):
-                jobs[self._isolates_all or spec.is_isolated].append(f"job {job}")
-        return {is_isolated: " or ".join(names[:3]) for is_isolated, names in jobs.items()}
+                jobs[isolation_scope(spec, is_forced=self._isolates_all)].append(f"job {job}")
+        return {scope: " or ".join(names[:3]) for scope, names in jobs.items()}
 
     async def items(self) -> list[DiskItem]:
         """List the environments. The unused part of the cache counts as the oldest."""
         return await asyncio.to_thread(list, self._items(self._jobs()))
 
-    def _items(self, users: dict[bool, str]) -> Iterator[DiskItem]:
+    def _items(self, users: dict[str, str]) -> Iterator[DiskItem]:
         for path in self._root.glob("*/*"):
             if path.name == "interpreters" or path.is_symlink() or not path.is_dir():
                 continue
-            jobs = users[path.parent.name == _ISOLATED]
+            jobs = users[_scope_of(path)]
             try:
                 with exclusively(path):
                     kept_for = f"{jobs}, perhaps" if jobs and is_recent(path) else ""
@@ -76,8 +74,12 @@ class Environments:
     async def delete(self, item: DiskItem, wanted_bytes: int) -> None:
         """Delete an environment, unless a job has chosen it since it was listed."""
         path = self._root / item.name
-        jobs = self._jobs()[path.parent.name == _ISOLATED]
+        jobs = self._jobs()[_scope_of(path)]
         await asyncio.to_thread(_delete, path, item.used_ms, bool(jobs))
+
+
+def _scope_of(path: Path) -> str:
+    return path.parent.name if path.parent.name in ISOLATED_HOMES else ""
 
 
 def _may_have_one(spec: JobSpec) -> bool:

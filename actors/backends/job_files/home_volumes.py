@@ -12,7 +12,7 @@ from typing import NamedTuple
 from actors.backends.disks.disk import refusing
 from actors.core.files.listing import FileEntry
 from actors.core.files.volumes import CACHES, VOLUME_PREFIX, linked_volumes
-from actors.core.supervisor.isolation import ISOLATED_HOME
+from actors.core.supervisor.isolation import ISOLATED_HOMES, isolation_scope
 from actors.errors import InvalidInput
 from actors.model.spec import JobSpec
 from actors.model.volume import ISOLATED, USER
@@ -28,7 +28,7 @@ class HomeVolumes:
     """Implements `VolumeStore`."""
 
     def __init__(self, data: Path, *, isolates_all: bool) -> None:
-        self._isolated_home = data.absolute() / ISOLATED_HOME
+        self._isolated_homes = {k: data.absolute() / home for k, home in ISOLATED_HOMES.items()}
         self._isolates_all = isolates_all
 
     def create(self, spec: JobSpec, sent: Sequence[FileEntry] = ()) -> dict[str, str]:
@@ -61,7 +61,7 @@ class HomeVolumes:
         """Return the names of the volumes in a scope. Raises OSError."""
         user = scope.removeprefix(USER) if scope.startswith(USER) else None
         try:
-            home = self._find_home(user, is_isolated=scope == ISOLATED)
+            home = self._find_home(user, scope)
             names = [each.name for each in (home.path / CACHES).iterdir()]
         except (FileNotFoundError, NotADirectoryError, RuntimeError):  # the last: it has no home
             return []
@@ -69,14 +69,16 @@ class HomeVolumes:
 
     @refusing("the job's home")
     def _home_of(self, spec: JobSpec) -> _Home:
-        home = self._find_home(spec.user, is_isolated=spec.is_isolated)
-        if home.path == self._isolated_home:
+        home = self._find_home(spec.user, isolation_scope(spec))
+        if home.path in self._isolated_homes.values():
             home.path.mkdir(0o700, parents=True, exist_ok=True)
         return home
 
-    def _find_home(self, name: str | None, *, is_isolated: bool) -> _Home:
-        if is_isolated or self._isolates_all:
-            return _Home(self._isolated_home, is_trusted=False)
+    def _find_home(self, name: str | None, scope: str) -> _Home:
+        if scope in self._isolated_homes:
+            return _Home(self._isolated_homes[scope], is_trusted=False)
+        if self._isolates_all:
+            return _Home(self._isolated_homes[ISOLATED], is_trusted=False)
         if (user := _other_user(name)) is not None:
             return _Home(Path(user.pw_dir), is_trusted=False, owner=user)
         return _Home(Path.home(), is_trusted=True)

@@ -29,7 +29,7 @@ from actors.core.job.caching import cache
 from actors.core.job.caching.child_inputs import add_to_ancestors
 from actors.core.job.files.file_sets import keep_files
 from actors.core.job.files.lost_inputs import check_inputs
-from actors.core.job.files.workspace_turns import join_line, repeated_run
+from actors.core.job.files.workspace_turns import has_confined_runs, join_line, repeated_run
 from actors.core.job.origin.input import keep_input, whole
 from actors.core.job.origin.modules import keep_module
 from actors.core.job.origin.run_changes import changed_files, changes_of_repeat
@@ -142,10 +142,11 @@ def _related(view: View, job: Job, spec: JobSpec, claim: Claim | None) -> Job:
 
 
 def _still_confined(view: View, old_ids: Iterable[str | None], spec: JobSpec) -> JobSpec:
-    """The repeat of a confined job is confined too, because it may run the old job's code."""
-    for old_id in filter(None, old_ids):
-        if (old := view.get(keys.spec(old_id))) and old.record.confined:
-            return msgspec.structs.replace(spec, confined=True)
+    """Confine a job that may run a confined job's code: as its repeat, or in its workspace."""
+    olds = (view.get(keys.spec(old_id)) for old_id in filter(None, old_ids))
+    follows = spec.isolated and spec.workspace and has_confined_runs(view, spec.workspace.id)
+    if follows or any(old and old.record.confined for old in olds):
+        return msgspec.structs.replace(spec, confined=True)
     return spec
 
 

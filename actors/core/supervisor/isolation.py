@@ -13,8 +13,10 @@ from actors.core.supervisor.machine_variables import CACHE_FOLDERS
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Conflict
 from actors.model.spec import PROCESS_TYPES, JobSpec
+from actors.model.volume import CONFINED, ISOLATED
 
-ISOLATED_HOME: Final = "isolated/home"  # in the data directory
+# In the data directory, by scope.
+ISOLATED_HOMES: Final = {ISOLATED: "isolated/home", CONFINED: "isolated/confined"}
 ISOLATED_JOBS: Final = "isolated"  # among a node's executors, if it can isolate jobs
 GET_HOST: Final = "ask an admin to run `jobctl token update NAME --host` for your token"
 WITHOUT_USER: Final = "an isolated job runs as the node's user, so it can't have a `user`"
@@ -33,11 +35,21 @@ class IsolationRules(NamedTuple):
     is_forced: bool = False
 
 
-def isolated(launch: Launch, rules: IsolationRules) -> Launch:
+def isolation_scope(spec: JobSpec, *, is_forced: bool = False) -> str:
+    """Name the isolated jobs with which a process shares its home and packages, or return "".
+
+    Confined jobs stay among themselves, so that they can't change the code that `host` runs.
+    """
+    if spec.placement.pool is not None or not (spec.is_isolated or is_forced):
+        return ""
+    return CONFINED if spec.confined else ISOLATED
+
+
+def isolated(launch: Launch, rules: IsolationRules, scope: str) -> Launch:
     """Return a launch with isolation. Raises Conflict."""
     if launch.user is not None:
         raise Conflict(f"this node isolates all jobs (execution.isolate), and {WITHOUT_USER}")
-    return replace(launch, isolation=rules.paths)
+    return replace(launch, isolation=replace(rules.paths, scope=scope))
 
 
 def has_artifacts_in_cwd(spec: JobSpec) -> bool:
@@ -46,8 +58,8 @@ def has_artifacts_in_cwd(spec: JobSpec) -> bool:
 
 
 def home_of(isolation: Isolation) -> str:
-    """Return the home directory of a node's isolated jobs."""
-    return f"{isolation.data}/{ISOLATED_HOME}"
+    """Return the home directory of an isolated job."""
+    return f"{isolation.data}/{ISOLATED_HOMES[isolation.scope]}"
 
 
 def isolated_variables(inherited: Mapping[str, str], isolation: Isolation) -> dict[str, str]:

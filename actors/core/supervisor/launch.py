@@ -13,6 +13,7 @@ import msgspec
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.model.gpu import GpuGrant
+from actors.model.volume import ISOLATED
 
 LEAST_SHM_BYTES: Final = 2**30  # for a container without `shm_size`
 
@@ -214,6 +215,7 @@ class Isolation(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     hidden: tuple[str, ...] = ()  # real paths that it must not see, even in those folders
     volumes: tuple[Volume, ...] = ()  # the attempt's own parts of the data directory
     value_folders: dict[str, str] = {}  # for a call's large values, by the variables that name them
+    scope: str = ISOLATED  # the jobs of a scope share their home and their environments
 
 
 _OF_COMMAND: Final = attrgetter(*Command._fields)

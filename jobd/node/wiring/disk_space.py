@@ -28,7 +28,7 @@ from actors.core.disk.workspace_paths import PathDeletion
 from actors.core.files.volumes import CACHES
 from actors.core.job.work import load_job
 from actors.core.store.view import View
-from actors.core.supervisor.isolation import ISOLATED_HOME
+from actors.core.supervisor.isolation import ISOLATED_HOMES
 from actors.core.text.sizes import size_text
 from actors.errors import AskTimeout, Busy, ConfigError, JobdError
 from actors.execution.disks.disk_cleaner import DiskCleaner, Outcome
@@ -85,7 +85,8 @@ def set_floor(data: Path, min_free_bytes: int | None) -> None:
 
 def job_homes(data: Path) -> dict[str, Path]:
     """Return the homes that only jobs use. A node that a person runs has that person's home."""
-    homes, home = {"isolated": data / ISOLATED_HOME}, Path(os.environ.get("HOME", ""))
+    homes = {scope: data / path for scope, path in ISOLATED_HOMES.items()}
+    home = Path(os.environ.get("HOME", ""))
     # The service of release 0.2.0 has its data directory as its home.
     if home == SYSTEM_HOME or (home == data and os.environ.get("USER") == SYSTEM_USER):
         homes["home"] = home

@@ -6,6 +6,7 @@ import pytest
 
 from tests.integration.isolation.conftest import new_node
 from tests.integration.node_process import Refused
+from tests.integration.python.conftest import write_wheel
 from tests.integration.python.jobs import log_of
 
 _PARENT = """\
@@ -16,6 +17,15 @@ def parent(path):
     client.kv.put("team", "note", b"written")
     child = client.submit({"name": "child", "type": "command", "cmd": "ls", "args": [path]})
     return [os.path.exists(path), child.id]
+"""
+_SIGNING = """\
+import os, pathlib, guestbook
+
+def sign(name):
+    data = pathlib.Path(os.environ["DATA"])
+    for folder in (pathlib.Path.home(), pathlib.Path(guestbook.__file__).parent, "models"):
+        pathlib.Path(folder, f"{name}.signed").touch()
+    return [path.stem for path in data.rglob("*.signed")]
 """
 
 
@@ -53,6 +63,23 @@ def test_a_python_job_keeps_the_other_scopes_and_its_child_is_isolated(node):
     assert not sees_it
     assert finished(node, child)["state"] == "failed"
     assert node.call("GET", "/kv/team")["items"]
+
+
+def test_his_jobs_share_no_home_volume_or_package_with_the_isolated_jobs_of_host(node, shared):
+    write_wheel(shared, "guestbook", "")
+    uv = {"UV_FIND_LINKS": str(shared), "UV_OFFLINE": "1", "UV_NO_CONFIG": "1"}
+    spec = {"type": "python", "code": _SIGNING, "function": "sign", "isolated": True}
+    spec |= {"dependencies": ["guestbook"], "environment": uv | {"DATA": str(node.data)}}
+
+    def signatures(name, token):
+        job = ran(node, token, **spec, volumes=["models:models"], input={"name": name})
+        assert job["state"] == "succeeded", log_of(node, job["id"])
+        return sorted(node.call("GET", f"/jobs/{job['id']}/output"))
+
+    assert signatures("ann", token_for(node, "host")) == ["ann"] * 3
+    assert signatures("bob", token_for(node)) == ["bob"] * 3
+    assert signatures("cy", token_for(node)) == ["bob"] * 3 + ["cy"] * 3
+    assert signatures("ann", token_for(node, "host")) == ["ann"] * 3
 
 
 def test_a_script_gains_nothing_when_an_admin_starts_it(node):

@@ -266,12 +266,14 @@ def test_the_child_of_his_durable_function_is_confined(node, bob):
     assert marks(node) == [True, True]
 
 
+@pytest.mark.parametrize("isolated", [False, True])
 @pytest.mark.parametrize("has_run", [False, True])
-def test_he_has_workspaces_of_his_own(node, bob, has_run):
+def test_he_has_workspaces_of_his_own(node, bob, has_run, isolated):
     his, path = make_id(1, 2), f"/workspaces/{WORKSPACE}"
     for id_, sender in ((WORKSPACE, node.token), (his, bob)):
         node.call("PUT", f"/workspaces/{id_}", {}, token=sender)
-        job_id = node.call("POST", "/jobs", JOB | {"workspace": {"id": id_}}, token=sender)["id"]
+        spec = JOB | {"workspace": {"id": id_}, "isolated": isolated}
+        job_id = node.call("POST", "/jobs", spec, token=sender)["id"]
         if has_run:
             node.run(job_id)
     assert needs_host(node, "POST", "/jobs", JOB | {"workspace": {"id": WORKSPACE}}, token=bob)
@@ -281,6 +283,9 @@ def test_he_has_workspaces_of_his_own(node, bob, has_run):
     node.call("POST", "/jobs", BOX | {"workspace": {"id": his}}, token=bob)
     with pytest.raises(Refused, match="only isolated runs"):
         node.submit(workspace={"id": his})
+    node.submit(workspace={"id": his}, isolated=True)  # it may run his code, so it is confined
+    node.submit(workspace={"id": WORKSPACE}, isolated=True)
+    assert sorted(marks(node)) == [False] * 2 + [True] * 3
 
 
 @pytest.mark.parametrize(

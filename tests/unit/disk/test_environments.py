@@ -24,8 +24,8 @@ def listed(root, running=dict):
     return {item.name: item for item in asyncio.run(Environments(root, running).items())}
 
 
-def python_job(isolated):
-    return lambda: {"7": JobSpec(name="j", type="python", isolated=isolated)}
+def python_job(**keys):
+    return lambda: {"7": JobSpec(name="j", type="python", **keys)}
 
 
 def delete(root, item):
@@ -57,17 +57,25 @@ def test_a_job_that_is_starting_keeps_its_environment(root):
     os.utime(root / "0/a/ready")
     with pytest.raises(Conflict):
         delete(root, item)
-    assert listed(root, python_job(isolated=False))["0/a"].kept_for == "job 7, perhaps"
+    assert listed(root, python_job())["0/a"].kept_for == "job 7, perhaps"
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("isolated", "is_forced"), [(False, False), (True, False), (False, True)])
-def test_a_job_keeps_no_environment_that_it_cannot_have(root, isolated, is_forced):
-    (root / "isolated/a").mkdir(parents=True)
-    (root / "isolated/a/ready").touch()
-    items = asyncio.run(Environments(root, python_job(isolated), is_forced).items())
-    kept = [item.name for item in items if item.kept_for]
-    assert kept == ["isolated/a" if isolated or is_forced else "0/a"]
+@pytest.mark.parametrize(
+    ("keys", "is_forced", "folder"),
+    [
+        ({}, False, "0"),
+        ({"isolated": True}, False, "isolated"),
+        ({}, True, "isolated"),
+        ({"confined": True}, True, "confined"),
+    ],
+)
+def test_a_job_keeps_no_environment_that_it_cannot_have(root, keys, is_forced, folder):
+    for scope in ("isolated", "confined"):
+        (root / scope / "a").mkdir(parents=True)
+        (root / scope / "a/ready").touch()
+    items = asyncio.run(Environments(root, python_job(**keys), is_forced).items())
+    assert [item.name for item in items if item.kept_for] == [f"{folder}/a"]
 
 
 @pytest.mark.slow

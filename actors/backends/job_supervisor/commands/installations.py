@@ -1,8 +1,8 @@
 """Install the environments that a node's attempts wait for, in `<data>/python/environments`.
 
-Each user has a folder there, so that no job can change the packages of another user's jobs, and
-isolated jobs have the folder `isolated`. Attempts that need the same environment wait for one
-installation, whose output goes to all their logs.
+Each user has a folder there, so that no job can change the packages of another user's jobs.
+Isolated jobs have the folder of their scope, `isolated` or `confined`. Attempts that need the same
+environment wait for one installation, whose output goes to all their logs.
 """
 
 from __future__ import annotations
@@ -52,8 +52,8 @@ class _Installation:
 
 
 def isolated_environments(isolation: Isolation) -> Volume:
-    """Return the folder with the environments of isolated jobs."""
-    return Volume(folder := f"{isolation.data}/{_FOLDER}/isolated", folder)
+    """Return the folder with the environments that an isolated job may use."""
+    return Volume(folder := f"{isolation.data}/{_FOLDER}/{isolation.scope}", folder)
 
 
 def needs_of(waiting: Waiting, declared: Packages | Python, *, inherited: Collection[str]) -> Needs:

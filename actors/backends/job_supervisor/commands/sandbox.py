@@ -3,7 +3,7 @@
     <folder>/             of the attempt in the spool, or of the worker
         own/              the job sees this directory at the path of <folder>
         temporary/        its /tmp and /var/tmp
-    <data>/isolated/home/ the home of all isolated jobs
+    <data>/isolated/      a home for confined jobs, and a home for all other isolated jobs
 
 Invariants
 1. The job can't replace the source of any mount, because it can write to none of their parents.

@@ -143,16 +143,24 @@ def isolation_refusal(spec: JobSpec) -> Forbidden:
 
 
 def check_open_to_confined(view: View, workspace_id: str) -> None:
-    """Raise Forbidden if a workspace has had or awaits runs that aren't isolated."""
+    """Raise Forbidden if a workspace has had or awaits runs that aren't confined."""
     if (workspace := workspace_of(view, workspace_id)) is None:
         return
-    has_trusted_files = bool(workspace.claims or workspace.node) and not workspace.is_isolated
+    has_trusted_files = bool(workspace.claims or workspace.node) and not workspace.is_confined
     runs = _unfinished(view, workspace.line)
-    if has_trusted_files or not all(run.spec.is_untrusted for run in runs):
+    if has_trusted_files or not all(run.spec.confined for run in runs):
         raise needs_host(
-            "the workspace's runs aren't isolated, so changing it",
+            "the workspace's runs aren't confined, so changing it",
             "work in another copy of the project's folder",
         )
+
+
+def has_confined_runs(view: View, workspace_id: str) -> bool:
+    """Return whether a workspace has had or awaits a confined run."""
+    if (workspace := workspace_of(view, workspace_id)) is None:
+        return False
+    runs = _unfinished(view, workspace.line)
+    return workspace.is_confined or any(run.spec.confined for run in runs)
 
 
 def _how_to_isolate(spec: JobSpec) -> str:
@@ -232,6 +240,7 @@ def take_turn(view: View, work: Work, now_ms: int) -> tuple[Change, str]:
         claims=workspace.claims + 1,
         used_ms=now_ms,
         is_isolated=workspace.is_isolated or work.spec.is_untrusted,
+        is_confined=workspace.is_confined or work.spec.confined,
     )
     key = keys.workspace(work.job.workspace)
     failed = _last_failure(view, ahead) or work.job.after_failure

@@ -24,11 +24,12 @@ from actors.core.security.confinement import mounted_volumes
 from actors.core.store.level import has_new_defaults
 from actors.core.store.txn import Check, Op, Txn, as_read
 from actors.core.store.view import View
+from actors.core.supervisor.isolation import ISOLATED_HOMES, isolation_scope
 from actors.core.supervisor.volume import is_name
 from actors.model import keys
 from actors.model.keys import Key
 from actors.model.spec import JobSpec
-from actors.model.volume import CONTAINER, HOME, ISOLATED, USER, VolumeNodes
+from actors.model.volume import CONTAINER, HOME, USER, VolumeNodes
 
 _NAME_CHARS: Final = 255  # a volume is a directory
 _ANONYMOUS: Final = re.compile("[0-9a-f]{64}")  # an engine may have thousands of these
@@ -45,9 +46,7 @@ def named_volumes(spec: JobSpec) -> list[Key[VolumeNodes]]:
 def _scope_for(spec: JobSpec) -> str:
     if spec.type == "container":
         return CONTAINER
-    if spec.is_isolated:
-        return ISOLATED
-    return USER + spec.user if spec.user else HOME
+    return isolation_scope(spec) or (USER + spec.user if spec.user else HOME)
 
 
 def _keys_of(scope: str, sources: Iterable[str]) -> Iterator[Key[VolumeNodes]]:
@@ -87,7 +86,8 @@ def recorded_on(view: View, node: str) -> set[Key[VolumeNodes]]:
 
 def scopes_to_list(view: View) -> set[str]:
     """Return the scopes that a node looks at. It searches no home that no job has used."""
-    return {CONTAINER, ISOLATED, HOME, *(_scope_of(key) for key, _ in view.scan(keys.VOLUMES))}
+    used = (_scope_of(key) for key, _ in view.scan(keys.VOLUMES))
+    return {CONTAINER, HOME, *ISOLATED_HOMES, *used}
 
 
 def report(

@@ -22,6 +22,7 @@ from actors.core.supervisor.isolation import (
     IsolationRules,
     has_artifacts_in_cwd,
     isolated,
+    isolation_scope,
 )
 from actors.core.supervisor.launch import Launch, Packages
 from actors.errors import Conflict
@@ -120,9 +121,8 @@ def launch_process(launch: Launch, context: LaunchContext[Any, IsolationRules]) 
     """Isolate the process, and have CUDA show it only its own GPUs, numbered as by `nvidia-smi`."""
     if has_artifacts_in_cwd(context.spec):
         raise Conflict("an isolated job can't write artifacts in its `cwd`; leave out cwd")
-    is_on_node = context.spec.placement.pool is None
-    if is_on_node and (context.spec.is_isolated or context.rules.is_forced):
-        launch = isolated(launch, context.rules)
+    if scope := isolation_scope(context.spec, is_forced=context.rules.is_forced):
+        launch = isolated(launch, context.rules, scope)
     if not launch.gpus:
         return launch
     return msgspec.structs.replace(launch, environment=launch.environment | cuda_variables(launch))
