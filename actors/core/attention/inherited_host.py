@@ -17,6 +17,8 @@ _NAMED: Final = 20
 
 def inherited_host_items(view: View, now_ms: int) -> list[Item]:
     """Return the one item about them. It stays until an admin has chosen for each."""
+    if not has_new_defaults(view):
+        return []
     sentences = []
     if tokens := _tokens(view, now_ms):
         sentences.append(
@@ -29,7 +31,7 @@ def inherited_host_items(view: View, now_ms: int) -> list[Item]:
             f"To choose for the sign-in rules of {', '.join(providers)}, run `jobctl sso put` "
             "again, with or without host in their scopes"
         )
-    if not (sentences and has_new_defaults(view)):
+    if not sentences:
         return []
     detail = ". ".join(("their jobs run as a node's user, and can make them admins", *sentences))
     return [Item("token/host", "tokens", "got the scope host", detail, level="warning")]

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from actors.core.attention.earlier_defaults import template_name
 from actors.core.dag.definition import current_plan
 from actors.core.define.stored import definition_of
-from actors.core.job.apps.deployed import code_of, stored_spec, unchecked_deploy
+from actors.core.job.apps.deployed import code_of, unchecked_deploy
 from actors.core.security.confinement import needs_host
 from actors.core.store.view import View
 from actors.model import keys
@@ -36,13 +34,3 @@ def is_of_host(view: View, key: str) -> bool:
         return plan is not None and not plan.spec.confined
     template = view.get(keys.template(template_name(key)))
     return template is not None and not template.record.confined
-
-
-def apps_with_dataset(view: View, name: str) -> Iterator[str]:
-    """Yield the keys of the apps that have a function with a dataset."""
-    for key, app in view.scan(keys.APPS):
-        functions = code_of(view, app.record).functions.items()
-        bases = ((called, base) for called, f in functions for base in (f.base, *f.queues.values()))
-        specs = (stored_spec(view, app.record, called, base) for called, base in bases)
-        if any(source.dataset == name for spec in specs for source in spec.datasets):
-            yield key

@@ -58,18 +58,11 @@ class Modules:
             return is_awaited(self._state, name)
         return code_of(self._state, name) != code
 
-    async def delete(
-        self, name: str, *, check_defines: Callable[[], None], if_match: int | None = None
-    ) -> int:
-        """Delete a module; jobs that were accepted keep it.
-
-        Raises what `check_defines` raises, and NotFound, PreconditionFailed.
-        """
+    async def delete(self, name: str, *, if_match: int | None = None) -> int:
+        """Delete a module; jobs that were accepted keep it. Raises NotFound, PreconditionFailed."""
 
         def decide() -> Txn:
             check_place(self._state, keys.module(name), if_match)
-            txn = delete_module(self._state, name, self._clock.now_ms())
-            check_defines()  # else a module could be replaced in two steps
-            return txn
+            return delete_module(self._state, name, self._clock.now_ms())
 
         return await self._writer.write(decide, frees=True)

@@ -13,9 +13,9 @@ from actors.core.security.sign_ins import continues
 from actors.errors import NotFound
 from actors.model import keys
 from actors.model.ids import is_id
-from actors.model.job import Job
 from jobd.api.routing.call import Call
 from jobd.api.routing.grants import OWN, forbidden
+from jobd.api.routing.job_records import find_record
 
 
 async def own_run(call: Call[Any, Any]) -> str:
@@ -26,18 +26,10 @@ async def own_run(call: Call[Any, Any]) -> str:
 async def own_job(call: Call[Any, Any]) -> str:
     """Check that the job in the path is the caller's call or step. Raises NotFound."""
     job_id = call.path("id")
-    job = await find_job(call, job_id)
+    job = await find_record(call, keys.job, job_id)
     if job is not None and job.caller and not job.run:
         return _checked(call, job.caller, f"job {job_id!r}")
     return await _own(call, job.run if job is not None else "", f"job {job_id!r}")
-
-
-async def find_job(call: Call[Any, Any], job_id: str) -> Job | None:
-    """Return a job from the store or from the history."""
-    entry = call.gateway.view.get(keys.job(job_id))
-    if entry is None and is_id(job_id) and (past := await call.gateway.past.find(job_id)):
-        entry = past.get(keys.job(job_id))
-    return entry.record if entry is not None else None
 
 
 async def own_call(call: Call[Any, Any]) -> str:

@@ -33,12 +33,12 @@ from actors.model.spec import JobSpec
 from jobd.api.base.catch_up import catch_up_of_request
 from jobd.api.base.reading import read_text
 from jobd.api.gateway import Submitted
-from jobd.api.history.callers import find_job
 from jobd.api.jobs.jobs import accepted
 from jobd.api.jobs.outcome import outcome_of
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.grants import named
+from jobd.api.routing.job_records import find_record
 from jobd.api.routing.query import ChangeQuery, Wait, wait_seconds
 from jobd.api.routing.route import ANY_TYPE, decode_body
 from jobd.api.routing.submitter import claiming_attempt, permitted, submitter_of
@@ -292,7 +292,7 @@ def _scoped_key(call: _Calling) -> str:
 
 async def _check_own(call: _Calling, earlier_id: str) -> None:
     """Reject a repeat of another token's call. All callers share the key in a decorator."""
-    job = await find_job(call, earlier_id)
+    job = await find_record(call, keys.job, earlier_id)
     if job is not None and not continues(call.gateway.view, call.principal.token_id, job.caller):
         raise Conflict(
             "another token has already made a call with this idempotency key",

@@ -76,7 +76,7 @@ async def put_module(call: Call[ChangeQuery, ModuleCode]) -> Reply:
     """Create or update a JavaScript module.
 
     A module that can't be parsed is rejected, and the error gives the line. Supports `If-Match` and
-    `If-None-Match: *`. You also need the scope `run` to replace a module, or to create a module
+    `If-None-Match: *`. You also need the scope `host` to replace a module, or to create a module
     that a schedule, trigger, hook, pipeline or broadcast refers to.
     """
     name = call.path("module")
@@ -101,11 +101,7 @@ async def put_module(call: Call[ChangeQuery, ModuleCode]) -> Reply:
 async def delete_module(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a module. Existing jobs that use it are not affected. Supports `If-Match`.
 
-    You also need the scope `run`.
+    You also need the scope `host`.
     """
-    revision = await call.gateway.modules.delete(
-        call.path("module"),
-        check_defines=call.principal.check_changes_module,
-        if_match=call.if_match,
-    )
+    revision = await call.gateway.modules.delete(call.path("module"), if_match=call.if_match)
     return Reply(revision=revision)

@@ -11,9 +11,9 @@ from actors.core.job.apps.isolated_children import is_child, may_call_server
 from actors.core.server.status import find_server
 from actors.errors import Forbidden, NotFound
 from actors.model import keys
-from actors.model.ids import is_id
 from jobd.api.routing.call import Call
 from jobd.api.routing.grants import OWN, Subject
+from jobd.api.routing.job_records import find_record
 from jobd.api.routing.submitter import calling_job
 
 
@@ -31,10 +31,8 @@ async def _new_job(call: Call[Any, Any]) -> str:
 async def _own_job(call: Call[Any, Any]) -> str:
     """Check that the job in the path is the caller, or its child. Raises NotFound."""
     job_id, caller = call.path("id"), calling_job(call)
-    entry = call.gateway.view.get(keys.job(job_id))
-    if entry is None and is_id(job_id) and (past := await call.gateway.past.find(job_id)):
-        entry = past.get(keys.job(job_id))
-    if entry is None or not (job_id == caller or is_child(entry.record, caller)):
+    job = await find_record(call, keys.job, job_id)
+    if job is None or not (job_id == caller or is_child(job, caller)):
         raise NotFound(
             f"there is no job with the id {job_id!r}",
             remedy="An isolated job sees only its own children.",

@@ -10,28 +10,25 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any, Final
 
-from actors.core.define.confined import apps_with_dataset, check_not_of_host, is_of_host
+from actors.core.define.confined import check_not_of_host, is_of_host
 from actors.core.job.files.workspace_turns import check_open_to_confined
 from actors.core.security.confinement import needs_host
 from actors.core.store.view import View
 from actors.errors import NotFound
 from actors.model import keys
-from actors.model.ids import is_id
 from jobd.api.base.catch_up import catch_up_of_request
-from jobd.api.gateway.referrers import referrers_of
+from jobd.api.gateway.referrers import apps_with_dataset, referrers_of
 from jobd.api.routing.call import Call
+from jobd.api.routing.job_records import find_record
 
 _Check = Callable[[Call[Any, Any]], Awaitable[None]]
 
 
 async def _check_job(call: Call[Any, Any], job_id: str, action: str) -> None:
     """A job that this node can't find counts as missing, because it may appear at any moment."""
-    entry = call.gateway.view.get(keys.spec(job_id))
-    if entry is None and is_id(job_id) and (past := await call.gateway.past.find(job_id)):
-        entry = past.get(keys.spec(job_id))
-    if entry is None:
+    if (spec := await find_record(call, keys.spec, job_id)) is None:
         raise NotFound(f"there is no job with the id {job_id[:64]!r}")
-    if not entry.record.confined:
+    if not spec.confined:
         raise needs_host(f"job {job_id} isn't confined, so {action}")
 
 
@@ -43,7 +40,7 @@ async def _submits(call: Call[Any, Any]) -> None:
     for old_id in filter(None, (call.query.resume, call.query.retry_of)):
         await _check_job(call, old_id, "repeating it with another spec")
     if call.query.trigger:
-        check_not_of_host(call.gateway.view, keys.trigger(call.query.trigger))
+        check_not_of_host(await _current(call), keys.trigger(call.query.trigger))
 
 
 async def _retries(call: Call[Any, Any]) -> None:
@@ -86,6 +83,16 @@ def _changes(*kinds: str) -> _Check:
     return check
 
 
+def _deletes(changes: _Check) -> _Check:
+    """A deletion runs no code, but with `run` it is the first half of a replacement."""
+
+    async def check(call: Call[Any, Any]) -> None:
+        if call.principal.may("run"):
+            await changes(call)
+
+    return check
+
+
 # Their handlers pass the new work through `permitted` or `saved_by` (`submitter.py`).
 _CONFINING: Final = (
     *("submit_batch", "record_call", "start_broadcast", "put_definition", "put_schedule"),
@@ -122,13 +129,15 @@ WITHOUT_HOST: Final[dict[str, _Check | None]] = {
     "update_job": _updates,
     **dict.fromkeys(("exec_in_job", "forward_port"), _enters_job),
     **dict.fromkeys(("list_live_folder", "get_live_file"), _enters_job),
-    **dict.fromkeys(
-        ("put_workspace", "delete_workspace", "delete_workspace_paths"), _changes_workspace
-    ),
+    "put_workspace": _changes_workspace,
+    **dict.fromkeys(("delete_workspace", "delete_workspace_paths"), _deletes(_changes_workspace)),
     **dict.fromkeys(
         ("put_dataset", "delete_dataset", "begin_push", "finish_push"), _changes_dataset
     ),
-    **dict.fromkeys(("put_app", "deploy_app", "roll_back_app", "delete_app"), _changes("app")),
-    **{f"delete_{kind}": _changes(kind) for kind in ("schedule", "trigger", "pipeline", "hook")},
-    "delete_registration": _changes("schedule", "trigger"),
+    **dict.fromkeys(("put_app", "deploy_app", "roll_back_app"), _changes("app")),
+    **{
+        f"delete_{kind}": _deletes(_changes(kind))
+        for kind in ("app", "schedule", "trigger", "pipeline", "hook")
+    },
+    "delete_registration": _deletes(_changes("schedule", "trigger")),
 }

@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from tests.integration.isolation.conftest import new_node
-from tests.integration.node_process import Refused
+from tests.integration.node_process import Refused, until
 from tests.integration.python.conftest import write_wheel
 from tests.integration.python.jobs import log_of
+from tests.support.jobctl import Jobctl
 
 _PARENT = """\
 import os, jobd, jobd.client
@@ -99,6 +100,17 @@ def test_his_steps_are_isolated_whoever_starts_the_pipeline(node):
     node.call("PUT", "/pipelines/steps", pipeline, token_for(node, "write"))
     run_id = node.call("POST", "/pipelines/steps/trigger", {})["run_id"]
     assert node.call("GET", f"/runs/{run_id}?wait=60s")["state"] == "failed"
+
+
+def test_he_learns_that_the_live_files_of_another_job_need_host(node, tmp_path):
+    job_id = node.submit(cmd="sleep", args=["60"])
+    until(lambda: node.job(job_id)["state"] == "running")
+    token = token_for(node)["Authorization"].removeprefix("Bearer ")
+    jobctl = Jobctl({"JOBD_URL": node.url, "JOBD_TOKEN": token, "HOME": str(tmp_path)})
+    said = jobctl("job", "files", job_id).err
+    node.call("POST", f"/jobs/{job_id}/cancel", {})
+    assert "token update NAME --host" in said
+    assert "try again" not in said
 
 
 def test_without_isolation_the_refusal_names_both_remedies(tmp_path):

@@ -175,6 +175,27 @@ def test_he_changes_only_confined_work(node, bob, operation, is_his):
         assert needs_host(node, method, path, body, token=bob, headers=headers)
 
 
+@pytest.mark.parametrize("operation", [name for name in CHANGING if name.startswith("delete")])
+def test_write_without_run_deletes_the_work_of_host_but_cannot_replace_it(node, operation):
+    first, *deletion = CHANGING[operation]
+    node.call(*CONFINING[first])
+    cleaner = node.do(node.node.mint, "write")
+    node.call(*deletion, token=cleaner)
+    assert node.api(*CONFINING[first], token=cleaner).status == 403
+
+
+def test_write_without_run_deletes_the_registrations_and_workspaces_of_host(node):
+    cleaner, path = node.do(node.node.mint, "write"), f"/workspaces/{WORKSPACE}"
+    script = node.call("POST", "/jobs", SCRIPT)["id"]
+    node.call("PUT", "/registrations/a", {"function": "tick", "cron": "0 * * * *", "job": script})
+    node.call("DELETE", "/registrations/a", token=cleaner)
+    node.call("PUT", path, {})
+    node.run(node.submit(workspace={"id": WORKSPACE}))
+    pruned = node.api("POST", f"{path}/prune", {"paths": ["a"]}, token=cleaner)
+    assert "has no files" in pruned.json["detail"]
+    node.call("DELETE", path, token=cleaner)
+
+
 def test_he_starts_retries_and_calls_the_work_of_host_as_it_is(node, bob):
     for operation in ("put_definition", "put_app"):
         node.call(*CONFINING[operation])

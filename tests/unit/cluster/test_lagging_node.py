@@ -25,6 +25,7 @@ from actors.core.store.txn import Txn
 from actors.core.topic.requests import Describe, Described, Fetch, Fetched
 from actors.errors import (
     Conflict,
+    Forbidden,
     InvalidInput,
     InvalidSpec,
     NotFound,
@@ -35,6 +36,7 @@ from actors.files.keeper import FileKeeper
 from actors.folders.archives import TAR_END
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
+from actors.model.dataset import Dataset
 from actors.model.event import Event
 from actors.model.file_set import FileSet, FileTimes
 from actors.model.hook import Delivery
@@ -45,7 +47,7 @@ from actors.model.node import NodeRecord
 from actors.model.restore import Restore
 from actors.model.workspace import Workspace
 from actors.runtime import Context, Effects, LoopActor, Reply, handles
-from jobd.api.routing.principal import Principal, authenticated
+from jobd.api.routing.principal import LOCAL, Principal, authenticated
 from jobd.api.table import operations
 from tests.support.identity_providers import ScriptedProvider
 from tests.unit.access import sign_ins
@@ -1309,6 +1311,48 @@ def test_nothing_is_accepted_for_what_was(scenario: Case) -> None:
     async def lagging(a: Node, b: Node) -> None:
         b.replica.lags = True
         await scenario(a, b)
+
+    run(lagging)
+
+
+async def a_schedule_of_host(a: Node) -> tuple[str, Any, dict[str, Any]]:
+    return "delete_schedule", b"", {"name": await scheduled(a)}
+
+
+async def a_trigger_of_host(a: Node) -> tuple[str, Any, dict[str, Any]]:
+    await a.ask("put_trigger", JOB | {"trigger": {"event": "go"}}, name="j")
+    return "submit_job", {"name": "j", "type": "js", "code": "1"}, {"query": (("trigger", "j"),)}
+
+
+async def a_workspace_of_host(a: Node) -> tuple[str, Any, dict[str, Any]]:
+    await a.ask("put_workspace", {}, id=WORKSPACE)
+    await a.ask("submit_job", JOB | {"workspace": {"id": WORKSPACE}})
+    return "put_workspace", {"folder": "his"}, {"id": WORKSPACE}
+
+
+async def a_dataset_of_host(a: Node) -> tuple[str, Any, dict[str, Any]]:
+    joined(a, "n3")
+    held = {
+        keys.dataset("d"): Dataset("a" * 64, 1, 1, "n3", 1),
+        keys.file_set("a" * 64): FileSet(1, 1, ("n3",)),
+    }
+    a.commit(Txn((), tuple((key, encode(each)) for key, each in held.items())))
+    await a.ask("put_schedule", TIMED | {"files": [{"dataset": "d"}]}, name="s")
+    return "begin_push", {}, {"name": "d"}
+
+
+@pytest.mark.parametrize(
+    "prepare", [a_schedule_of_host, a_trigger_of_host, a_workspace_of_host, a_dataset_of_host]
+)
+def test_the_newest_work_of_host_is_closed_to_a_teammate(prepare: Any) -> None:
+    async def lagging(a: Node, b: Node) -> None:
+        a.order.add(Txn((), ((keys.LEVEL, encode(Level(SCHEMA))),)))
+        b.replica.catch_up()
+        b.replica.lags = True
+        operation, body, more = await prepare(a)
+        teammate = Principal(LOCAL.token_id, ("read", "run", "write"))
+        with pytest.raises(Forbidden, match="n't confined"):
+            await b.ask(operation, body, principal=teammate, **more)
 
     run(lagging)
 
