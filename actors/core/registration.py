@@ -4,8 +4,9 @@ Rules:
 - The registration, its schedule or trigger, their template and the reference to its code change in
   one transaction, which checks all of these keys.
 - A name is either registered or defined in another way. Neither kind replaces the other.
-- A script replaces only its own registration: one with its file's name or with its code.
-- Repeating a registration unchanged has no effect. Changing it restarts `limit` and `ttl`.
+- A script doesn't replace another project's active registration unasked.
+- Repeating a registration unchanged only records its project. Changing it restarts `limit` and
+  `ttl`.
 
 A registration outlasts its `limit`. Otherwise running the module again would reset the count, and a
 retried job could start a `limit: 1` registration twice.
@@ -14,7 +15,6 @@ retried job could start a `limit: 1` registration twice.
 from __future__ import annotations
 
 import hashlib
-from pathlib import PurePosixPath
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -22,6 +22,7 @@ from msgspec.structs import asdict, replace
 from actors import limits
 from actors.core.consumer.definition import Starts
 from actors.core.define.define import define
+from actors.core.define.job_project import project_of_job
 from actors.core.define.request import DefineRequest, Script
 from actors.core.job.files.file_sets import drop_files
 from actors.core.job.origin.modules import with_module
@@ -39,6 +40,7 @@ from actors.model import keys
 from actors.model.added_keys import REPLACED_WORK, SCRIPT_FAILURES, own_codes
 from actors.model.codec import encode
 from actors.model.keys import Key
+from actors.model.project import NO_PROJECT, Claim, ProjectMark
 from actors.model.recurrence import Recurrence
 from actors.model.registration import Registration
 from actors.model.schedule import Schedule
@@ -62,23 +64,34 @@ def register(
     Raises NotFound for an unknown job, Conflict for a name that is taken, TooLarge and Busy.
     """
     before = _owned(view, name)
-    template, pinned = _template(view, name, wanted)
+    if (entry := view.get(keys.spec(wanted.job))) is None:
+        raise NotFound(f"there is no job {wanted.job}")
+    parent = with_module(view, entry.record)
+    template, pinned = _template(view, name, wanted, parent)
     template = replace(template, confined=template.confined or is_confined)
     fingerprint = _fingerprint(template, wanted, principal)
+    owner = before.project if before else NO_PROJECT
+    project, is_foreign = _project_after(owner, project_of_job(view, wanted.job))
     if before and before.fingerprint == fingerprint and not before.has_expired(now_ms):
-        return None
-    if before and not is_finished(view, name, now_ms):
-        _check_same_script(view, template, wanted.job)
+        if is_foreign or project == owner:
+            return None
+        marked = keys.registration(name), encode(replace(before, project=project))
+        return Txn((as_read(view, marked[0]),), (marked,), now_ms=now_ms)
+    if is_foreign and not (is_finished(view, name, now_ms) or REPLACED_WORK in parent.ignore):
+        cause = f"{name} belongs to another project, {owner.shown}"
+        remedy = f"choose another name, or delete that registration with `jobctl delete {name}`"
+        raise Conflict(refusal_text(REPLACED_WORK, cause, remedy))
     source = keys.schedule(name) if wanted.cron else keys.trigger(name)
     record = Registration(
         wanted.job,
         fingerprint,
         max_fires=_fires(view, source) + wanted.limit if wanted.limit else 0,
         expires_ms=now_ms + wanted.ttl_ms if wanted.ttl_ms else 0,
+        project=project,
     )
     spec = replace(template, trigger=_trigger(wanted, record))
-    owner = Script(starts_over=is_finished(view, name, now_ms))
-    request = DefineRequest.of_job(spec, principal, owner)._replace(
+    script = Script(starts_over=is_finished(view, name, now_ms))
+    request = DefineRequest.of_job(spec, principal, script)._replace(
         starts=starts, saver=saver_in(view, wanted.job)
     )
     defined = define(view, request, now_ms)
@@ -172,20 +185,14 @@ def _owned(view: View, name: str) -> Registration | None:
     return entry.record if entry is not None else None
 
 
-def _check_same_script(view: View, new: JobSpec, job: str) -> None:
-    """Raise Conflict if a template would replace that of another script."""
-    entry, parent = view.get(keys.template(new.name)), view.get(keys.spec(job))
-    if entry is None or parent is None or REPLACED_WORK in parent.record.ignore:
-        return
-    old = entry.record
-    files = [PurePosixPath(JS.keys_of(each).first_module(each)) for each in (old, new)]
-    if files[0].stem != files[1].stem and _code(old) != _code(new):
-        cause = f"{new.name} was registered by another script, {files[0]}"
-        raise Conflict(refusal_text(REPLACED_WORK, cause, "to keep both, choose another name"))
+def _project_after(owner: ProjectMark, own: ProjectMark) -> tuple[ProjectMark, bool]:
+    """Return a registration's project once a job has replaced it, and whether that is another.
 
-
-def _code(template: JobSpec) -> object:
-    return template.module_digest, template.files
+    A job without a place or a named set leaves those as they are, as it does for a definition.
+    """
+    if owner.is_foreign_to(own.place and Claim(own.place), own.named_set):
+        return own, True
+    return ProjectMark(own.place or owner.place, own.named_set or owner.named_set), False
 
 
 def _as_seen(view: View, name: str) -> list[Check]:
@@ -211,12 +218,10 @@ def _trigger(wanted: RegistrationSpec, record: Registration) -> Trigger:
     return Trigger(recurrence=times)
 
 
-def _template(view: View, name: str, wanted: RegistrationSpec) -> tuple[JobSpec, Change]:
+def _template(
+    view: View, name: str, wanted: RegistrationSpec, parent: JobSpec
+) -> tuple[JobSpec, Change]:
     """Return the spec of a registration's jobs, and what pins their code."""
-    entry = view.get(keys.spec(wanted.job))
-    if entry is None:
-        raise NotFound(f"there is no job {wanted.job}")
-    parent = with_module(view, entry.record)
     own = JS.keys_of(parent)
     if own.code is None and not (parent.type == JS.name and parent.files):
         raise Conflict(

@@ -50,3 +50,8 @@ class Mark(NamedTuple):
 def is_named(set_name: str) -> bool:
     """Return whether a set got its name from `--set`."""
     return bool(set_name) and not set_name.startswith(FOLDER_SET)
+
+
+def given_name(set_name: str) -> str:
+    """Return a set's name from `--set`, or "" if the set is a folder."""
+    return set_name if is_named(set_name) else ""

@@ -1,7 +1,7 @@
-"""The project from which jobctl has saved a definition.
+"""The project from which jobctl has saved a definition, or submitted a script.
 
-It is recorded in the key-value entry `applied-projects/<noun>/<name>`. A definition without that
-entry goes to the first project that saves it.
+A definition's is recorded in the key-value entry `applied-projects/<noun>/<name>`. A definition
+without that entry goes to the first project that saves it.
 """
 
 from __future__ import annotations
@@ -33,6 +33,29 @@ class Project(NamedTuple):
     def shown(self) -> str:
         """The project's name for a message."""
         return (self.repository or self.folder.partition(":")[2]).removesuffix("/")
+
+
+class ProjectMark(NamedTuple):
+    """The project to which something belongs. Both parts are empty for the work of a program."""
+
+    place: Project | None = None
+    named_set: str = ""
+
+    def is_foreign_to(self, claim: Claim | None, named_set: str) -> bool:
+        """Compare two named sets by their names, and all other projects by their places."""
+        if self.named_set and named_set:
+            return self.named_set != named_set
+        return claim is not None and self.place is not None and not claim.covers(self.place)
+
+    @property
+    def shown(self) -> str:
+        """The project's name for a message."""
+        if self.place is None or self.named_set:
+            return f"the set {self.named_set}"
+        return self.place.shown
+
+
+NO_PROJECT: Final = ProjectMark()
 
 
 class Claim(NamedTuple):

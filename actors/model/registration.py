@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from actors.model.project import NO_PROJECT, ProjectMark
+
 
 class Registration(msgspec.Struct, frozen=True, array_like=True):
     """Always written together with its schedule or trigger, and with their template."""
@@ -12,6 +14,7 @@ class Registration(msgspec.Struct, frozen=True, array_like=True):
     fingerprint: str  # of all that was registered: the same again changes nothing
     max_fires: int = 0  # the count of fires at which it stops; 0: no limit
     expires_ms: int = 0  # when it is deleted; 0: never
+    project: ProjectMark = NO_PROJECT  # without one, it goes to the first project that registers it
 
     def may_fire(self, fires: int, now_ms: int) -> bool:
         """Return whether it may fire again after this many fires."""

@@ -20,6 +20,7 @@ from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource, start_files, without_origins
 from actors.model.key_facts import UNCACHED, CachePart
 from actors.model.origin import Origin
+from actors.model.project import ProjectMark
 from actors.model.recurrence import Recurrence
 from actors.model.resources import Resources
 from actors.model.run_changes import RunChanges
@@ -286,6 +287,8 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
     withheld: Annotated[bool, UNCACHED] = False
     # added by the node if the submitter lacks the scope `host`; see `confinement.py`
     confined: bool = False
+    # added by the node to a script, from headers; it decides which registrations that may replace
+    project_mark: Annotated[ProjectMark | None, UNCACHED] = None
 
     @property
     def is_isolated(self) -> bool:

@@ -1,7 +1,4 @@
-"""Keep a request from replacing another project's definition, or other work, unasked.
-
-Two named sets are compared by their names, and all other projects by their places.
-"""
+"""Keep a request from replacing another project's definition, or other work, unasked."""
 
 from __future__ import annotations
 
@@ -19,8 +16,8 @@ from actors.errors import Conflict
 from actors.model import keys
 from actors.model.added_keys import REPLACED_WORK, own_codes
 from actors.model.codec import encode
-from actors.model.mark import is_named
-from actors.model.project import PROJECTS, Project
+from actors.model.mark import given_name
+from actors.model.project import PROJECTS, Project, ProjectMark
 from actors.model.spec import JobSpec
 
 _CHOICES: Final = "To keep both, choose another name.\nTo replace it, add --adopt."
@@ -32,24 +29,24 @@ def foreign_project(
     """Return the error for a change of these definitions, if another project has one of them."""
     if request.adopts:
         return None
-    is_applied, claim = isinstance(request.owner, Files), request.claim
-    own_set = request.owner.set if isinstance(request.owner, Files) else ""
+    is_applied = isinstance(request.owner, Files)
+    own_set = given_name(request.owner.set) if isinstance(request.owner, Files) else ""
     for key in namesakes:
-        mark, project = mark_of(view, key), _project_of(view, key)
-        named = mark.set if mark and is_named(mark.set) else ""
-        if named and is_named(own_set):
-            is_foreign = named != own_set
-        else:
-            is_foreign = claim is not None and project is not None and not claim.covers(project)
-        if not is_foreign:
+        if not (owner := project_mark_of(view, key)).is_foreign_to(request.claim, own_set):
             continue
-        owner = project.shown if project and not named else f"the set {named}"
+        named = owner.named_set
         joining = f"\nIf these are the files of that set, add `--set {named}`."
         return Conflict(
-            f"{key} belongs to another project, {owner}",
+            f"{key} belongs to another project, {owner.shown}",
             remedy=_CHOICES + (joining if named and is_applied else ""),
         )
     return None
+
+
+def project_mark_of(view: View, key: str) -> ProjectMark:
+    """Return the project of a definition."""
+    mark = mark_of(view, key)
+    return ProjectMark(_project_of(view, key), given_name(mark.set) if mark else "")
 
 
 def check_same_work(before: View, after: View, request: DefineRequest) -> None:

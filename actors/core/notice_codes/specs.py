@@ -108,7 +108,7 @@ REFUSALS: Final[dict[str, str]] = {
     "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
     "replaced_work": (
         "A submitted spec would replace a definition with another command or input, or a script "
-        "another script's registration. For a definition, jobctl's `--adopt` allows that once."
+        "another project's registration. For a definition, jobctl's `--adopt` allows that once."
     ),
     "retry_without_attempts": "A job has settings for retries, but no `max_attempts`.",
     "skipped_records": "A new group has no `start_from`, although its topic has records.",

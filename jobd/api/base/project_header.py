@@ -1,4 +1,4 @@
-"""The header with which jobctl names the project of a definition. Older nodes ignore it."""
+"""The header with which jobctl names the project of a definition or a script."""
 
 from __future__ import annotations
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from typing import Any, Final
+from urllib.parse import parse_qsl
 
 from msgspec.structs import replace
 
@@ -20,13 +21,15 @@ from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.places.saver import saver_on
 from actors.core.security.confinement import check_confined, needs_host
+from actors.core.spec.job_types.js import JS
 from actors.core.supervisor.isolation import ISOLATED_JOBS
 from actors.errors import JobdError
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.ids import is_id
+from actors.model.mark import APPLIED_HEADER, given_name
 from actors.model.origin import Origin
-from actors.model.project import Claim
+from actors.model.project import Claim, ProjectMark
 from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
@@ -96,6 +99,17 @@ def origin_in(call: Call[Any, Any]) -> Origin | None:
 def claim_in(call: Call[Any, Any]) -> Claim | None:
     """Return the project from which a request saves a definition."""
     return read_claim(call.headers.get(PROJECT_HEADER, ""))
+
+
+def with_project(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
+    """Return the spec of a script that runs once with its request's project."""
+    claim = claim_in(call)
+    if claim is None or spec.type != JS.name or spec.trigger.defines:
+        return spec
+    named_set = given_name(dict(parse_qsl(call.headers.get(APPLIED_HEADER, ""))).get("set", ""))
+    if calling_job(call) and not (named_set or claim.project.repository):
+        return spec  # each job has another folder, so the script has the project of that job
+    return replace(spec, project_mark=ProjectMark(claim.project, named_set))
 
 
 def saver_of(call: Call[Any, Any]) -> Saver:

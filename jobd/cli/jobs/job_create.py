@@ -193,7 +193,7 @@ def _start(
             spec = settle(session, spec, Path.cwd())
         if (noun := created_noun(spec)) != "job":
             _check_definition(noun, request, is_run=is_run)
-        made = _submit(session, request, spec, _project(request) if noun != "job" else {})
+        made = _submit(session, request, spec, _project(request, typed, options, noun))
         note_warnings(None, _warnings_of(made, request, typed))
         say_place(made, with_flags=request.file is None)
         if made.get("defined") or not request.stays:
@@ -214,14 +214,21 @@ def _start(
     raise SystemExit(_finish(client, request, ended, stay, is_run=is_run))
 
 
-def _project(request: Request) -> dict[str, str]:
-    """Return the headers that name a definition's project."""
-    from actors.model.project import Claim  # a job that runs once needs none of these
+def _project(
+    request: Request, typed: TypedLine, options: dict[str, Any], noun: str
+) -> dict[str, str]:
+    """Return the headers that name the project of a definition, or of a script in a local file."""
+    file = request.file or ""
+    if not file and options["type_"] == "js":
+        script = options["module"] or next(iter(typed.command), "")
+        file = script if Path(script).is_file() else ""
+    if noun == "job" and not (file and _values(typed.spec).get("type") in ("js", "javascript")):
+        return {}
+    from actors.model.project import Claim  # other jobs need none of these
     from jobd.api.base.project_header import project_headers
     from jobd.files.project_identity import project_of
 
-    folder = Path(request.file or "").parent
-    return project_headers(Claim(project_of(folder), adopts=request.adopts))
+    return project_headers(Claim(project_of(Path(file).parent), adopts=request.adopts))
 
 
 def _submit(

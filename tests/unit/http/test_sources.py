@@ -80,6 +80,7 @@ def test_every_field_of_a_spec_is_written_back() -> None:
         "input_digest",
         "module_digest",
         "origin",
+        "project_mark",
         "server",
         "source",
         "withheld",

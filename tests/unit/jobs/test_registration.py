@@ -11,6 +11,7 @@ import pytest
 from actors.core import schedule
 from actors.core.define.define import define
 from actors.core.define.request import DefineRequest
+from actors.core.job import accept
 from actors.core.job.origin.modules import delete_module, put_module, with_module
 from actors.core.registration import deregister, register
 from actors.core.spec.registration import RegistrationSpec, parse_registration
@@ -19,9 +20,11 @@ from actors.core.store.txn import Txn
 from actors.core.trigger import SearchResult, fire
 from actors.errors import Conflict, InvalidSpec, TooLarge
 from actors.model import keys
+from actors.model.cause import Cause
 from actors.model.event import EventDraft
 from actors.model.ids import make_id
-from actors.model.spec import NodeLost, Placement
+from actors.model.project import Project, ProjectMark
+from actors.model.spec import JobSpec, NodeLost, Placement
 from actors.model.trigger import EventSource, StreamSource
 from tests.unit.jobs.given import Given
 
@@ -99,33 +102,60 @@ def test_a_group_is_free_once_its_registration_is_something_else() -> None:
         assert given.record(claim) is None
 
 
-def script(given: Scripts, module: str, code: str, **spec: Any) -> str:
-    return given.accept(type="js", backend={"module": module, "code": code}, **spec)
+def script(given: Scripts, folder: str, code: str, **spec: Any) -> str:
+    mark = ProjectMark(Project(f"pc:/{folder}/"))
+    return given.accept(type="js", backend={"code": code}, project_mark=mark, **spec)
 
 
-def test_another_script_does_not_replace_it_unasked() -> None:
+def job_after(given: Scripts, cause: Cause, code: str) -> str:
+    """Accept a script that has no project of its own."""
+    spec, job_id = JobSpec(name="a", type="js", backend={"code": code}), make_id(1, next(IDS))
+    given.commit(
+        accept(given.state, spec, job_id, now_ms=1, principal="t1", body_hash="b", cause=cause)
+    )
+    return job_id
+
+
+def test_an_unmarked_one_goes_to_the_first_project_even_if_nothing_changes() -> None:
     given = Scripts()
-    given.commit(given.register(job=script(given, "blog.js", "1"), **CRON))
-    with pytest.raises(Conflict, match=r"r was registered by another script, blog\.js"):
-        given.register(job=script(given, "shop.js", "2"), **CRON)
-    assert given.register(job=script(given, "shop.js", "2", ignore=("replaced_work",)), **CRON)
+    given.commit(given.register(**CRON))
+    schedule_before = given.state.get(keys.schedule("r"))
+    given.commit(given.register(job=script(given, "blog", "1"), **CRON))
+    assert given.state.get(keys.schedule("r")) == schedule_before
+    assert given.register(job=script(given, "blog", "1"), **CRON) is None
+    assert given.register(job=script(given, "shop", "1"), **CRON) is None
+    given.commit(given.register("a program's code", **CRON))
+    with pytest.raises(Conflict, match="r belongs to another project, /blog;"):
+        given.register(job=script(given, "shop", "2"), **CRON)
 
 
-@pytest.mark.parametrize(
-    ("module", "code"), [("blog.js", "2"), ("src/blog.ts", "2"), ("renamed.js", "1")]
-)
-def test_a_script_may_be_edited_or_renamed(module: str, code: str) -> None:
+def test_a_child_and_a_registered_function_have_the_project_of_their_script() -> None:
     given = Scripts()
-    given.commit(given.register(job=script(given, "blog.js", "1"), **CRON))
-    assert given.register(job=script(given, module, code, name="other"), **CRON)
+    given.commit(given.register(job=script(given, "blog", "1"), **CRON))
+    shop = script(given, "shop", "2")
+    other = RegistrationSpec(shop, "tick", **CRON)
+    given.commit(register(given.state, "other", other, principal="t1", now_ms=given.now))
+    child = job_after(given, Cause("job", shop), "3")
+    for cause in (Cause("job", child), Cause("schedule", "other@1")):
+        with pytest.raises(Conflict, match="another project"):
+            given.register(job=job_after(given, cause, "4"), **CRON)
+    gone = make_id(2, next(IDS))
+    for cause in (
+        Cause("schedule", "r@1"),
+        Cause("hook", "1-0", via=(keys.hook("other"),)),
+        Cause("job", gone),
+        Cause("run", gone),
+    ):
+        assert given.register(job=job_after(given, cause, "4"), **CRON)
 
 
-def test_any_script_may_replace_one_that_has_finished() -> None:
+def test_any_project_may_replace_one_that_has_finished() -> None:
     given = Scripts()
-    given.commit(given.register(job=script(given, "blog.js", "1"), **EVENTS, limit=1))
+    given.commit(given.register(job=script(given, "blog", "1"), **EVENTS, limit=1))
     given.emit(1)
     given.fire()
-    assert given.register(job=script(given, "shop.js", "2"), **EVENTS)
+    given.commit(given.register(job=script(given, "shop", "2"), **EVENTS))
+    assert given.register(job=script(given, "shop", "3"), **EVENTS)
 
 
 def test_another_token_takes_it_over() -> None:

@@ -31,8 +31,10 @@ def printed_labels(spec: JobSpec, job_id: str) -> dict[str, str]:
 
 
 def changed_copy(original: JobSpec, copy: JobSpec) -> JobSpec:
-    """Return a copy with its labels and its origin. Both specs must be `whole`."""
-    return replace(copy, labels=_labels(original, copy), origin=_origin(original, copy))
+    """Return a copy with its labels, its origin and its project. Both specs must be `whole`."""
+    labels, origin = _labels(original, copy), _origin(original, copy)
+    project = copy.project_mark or original.project_mark
+    return replace(copy, labels=labels, origin=origin, project_mark=project)
 
 
 def _labels(original: JobSpec, copy: JobSpec) -> dict[str, str]:
