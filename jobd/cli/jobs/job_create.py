@@ -222,7 +222,9 @@ def _project(
     if not file and options["type_"] == "js":
         script = options["module"] or next(iter(typed.command), "")
         file = script if Path(script).is_file() else ""
-    if noun == "job" and not (file and _values(typed.spec).get("type") in ("js", "javascript")):
+    values: object = _values(typed.spec) if file else None  # the node refuses any other value
+    is_script = isinstance(values, dict) and values.get("type") in ("js", "javascript")
+    if noun == "job" and not is_script:
         return {}
     from actors.model.project import Claim  # other jobs need none of these
     from jobd.api.base.project_header import project_headers
