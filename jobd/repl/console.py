@@ -14,6 +14,7 @@ import asyncio
 import atexit
 import code
 import inspect
+import linecache
 import os
 import select
 import sys
@@ -41,7 +42,7 @@ def run(address: str | None, token: str | None) -> int:
     with Client(address, token=token) as client, asyncio.Runner() as runner:
         status = client.status()
         aclient = AsyncClient._beside(client)
-        names = namespace(client, aclient)
+        names = _as_main_module(namespace(client, aclient))
         share_named_actors(client)
         try:
             if not sys.stdin.isatty():
@@ -58,11 +59,32 @@ def run(address: str | None, token: str | None) -> int:
             runner.run(aclient.close())
 
 
+def _as_main_module(names: dict[str, Any]) -> dict[str, Any]:
+    """Return the globals of a new `__main__`, where values and errors look for their classes."""
+    main = sys.modules["__main__"] = types.ModuleType("__main__")
+    vars(main).update(names)
+    return vars(main)
+
+
+def _keep(source: str, name: str) -> None:
+    """Keep an input for tracebacks, and for sending its classes and functions to actors."""
+    linecache.cache[name] = (len(source), None, [f"{line}\n" for line in source.split("\n")], name)
+
+
 class _Prompt(code.InteractiveConsole):
     def __init__(self, names: dict[str, Any], runner: asyncio.Runner) -> None:
         super().__init__(names)
         self.compile.compiler.flags |= ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
         self._runner = runner
+        self._inputs = 0
+
+    def runsource(self, source: str, filename: str = "", symbol: str = "single") -> bool:
+        """Run an input if it is complete, and return whether it needs more lines."""
+        name = f"<input-{self._inputs + 1}>"
+        _keep(source, name)
+        is_incomplete = super().runsource(source, name, symbol)
+        self._inputs += not is_incomplete
+        return is_incomplete
 
     def runcode(self, compiled: types.CodeType) -> None:
         """Run a line."""
@@ -80,7 +102,9 @@ class _Prompt(code.InteractiveConsole):
 
 def _run_program(names: dict[str, Any], runner: asyncio.Runner) -> int:
     try:
-        program = compile(sys.stdin.read(), _PROGRAM, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+        source = sys.stdin.read()
+        _keep(source, _PROGRAM)
+        program = compile(source, _PROGRAM, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
         _execute(program, names, runner)
         sys.stdout.flush()
     except JobdError as error:

@@ -75,7 +75,6 @@ def namespace(client: Client, aclient: AsyncClient) -> dict[str, Any]:
 
     return {
         "__builtins__": builtins,
-        "__name__": "__console__",
         "JobdError": errors.JobdError,
         "aclient": aclient,
         "actors": Actors.added_to(user_actors, client),

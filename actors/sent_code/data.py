@@ -1,0 +1,85 @@
+"""Tells data from code, and finds the classes and the code inside data."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable
+from enum import Enum
+from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from typing import Any, Final, NamedTuple
+
+SCALARS: Final = frozenset({type(None), bool, int, float, complex, str, bytes, bytearray})
+CONTAINERS: Final = frozenset({list, tuple, dict, set, frozenset})
+_DATA_PACKAGES: Final = frozenset({"datetime", "decimal", "pathlib", "uuid"})
+_CODE: Final = (type, FunctionType, BuiltinFunctionType, MethodType, ModuleType)
+
+
+class Contents(NamedTuple):
+    """What a value consists of."""
+
+    records: frozenset[type]  # the classes of its dataclasses, enums and named tuples
+    has_code: bool
+    is_plain: bool  # it has nothing but data
+
+
+NOTHING: Final = Contents(frozenset(), False, True)
+
+
+def is_remote(thing: Any) -> bool:
+    """Return whether something is an actor class or a remote function."""
+    return getattr(type(thing), "is_remote_definition", False) is True
+
+
+def is_record(cls: type) -> bool:
+    """Return whether the instances of a class travel as its name and their fields."""
+    return (
+        issubclass(cls, Enum)
+        or hasattr(cls, "__dataclass_fields__")
+        or (issubclass(cls, tuple) and hasattr(cls, "_fields"))
+    )
+
+
+def is_data(thing: Any) -> bool:
+    """Return whether something is a value of its own, whatever it contains."""
+    cls = type(thing)
+    return cls in CONTAINERS or _is_leaf(cls) or is_record(cls)
+
+
+def contents_of(value: Any) -> Contents:
+    """Look through a value."""
+    if type(value) in SCALARS:
+        return NOTHING
+    records, has_code, is_plain = set(), False, True
+    found, seen = [value], {id(value)}
+    for each in found:  # the list grows
+        cls = type(each)
+        if isinstance(each, _CODE) or is_remote(each):
+            has_code, is_plain = True, False
+        elif not is_data(each):
+            is_plain = False
+        elif cls not in CONTAINERS and is_record(cls):
+            records.add(cls)
+        for parts in _parts(each):
+            if not SCALARS.issuperset(map(type, parts)):
+                new = {id(part): part for part in parts if id(part) not in seen}
+                seen.update(new)
+                found += [part for part in new.values() if type(part) not in SCALARS]
+    return Contents(frozenset(records), has_code, is_plain)
+
+
+def _is_leaf(cls: type) -> bool:
+    numpy = sys.modules.get("numpy")
+    return (
+        cls in SCALARS
+        or cls.__module__.partition(".")[0] in _DATA_PACKAGES
+        or (numpy is not None and issubclass(cls, numpy.ndarray | numpy.generic))
+    )
+
+
+def _parts(value: Any) -> list[Iterable[Any]]:
+    if isinstance(value, dict):
+        return [value.keys(), value.values()]
+    if isinstance(value, list | tuple | set | frozenset):
+        return [value]
+    fields = getattr(type(value), "__dataclass_fields__", ())
+    return [[getattr(value, name, None) for name in fields]]
