@@ -81,7 +81,17 @@ class Defined(_Step, frozen=True):
     known: tuple[tuple[Position, int], ...]
 
 
-Step = Imported | Constant | Value | Items | Called | Namespace | Bound | Defined
+class Class(_Step, frozen=True):
+    """A new class, or the one with the same `identity` if an earlier load has made it.
+
+    Only the classes of values have an identity, so that actors in one process agree on them.
+    """
+
+    made: int
+    identity: str
+
+
+Step = Imported | Constant | Value | Items | Called | Namespace | Bound | Defined | Class
 
 
 class Code(msgspec.Struct, array_like=True, frozen=True, cache_hash=True):

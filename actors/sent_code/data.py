@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import sys
+from collections import deque
 from collections.abc import Iterable
 from enum import Enum
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any, Final, NamedTuple
 
-SCALARS: Final = frozenset({type(None), bool, int, float, complex, str, bytes, bytearray})
+SCALARS: Final = frozenset({type(None), bool, int, float, complex, str, bytes, range})
 CONTAINERS: Final = frozenset({list, tuple, dict, set, frozenset})
-_DATA_PACKAGES: Final = frozenset({"datetime", "decimal", "pathlib", "uuid"})
+_DATA_PACKAGES: Final = frozenset(
+    {"collections", "datetime", "decimal", "fractions", "pathlib", "uuid"}
+)
+_FIELDS: Final = ("__dataclass_fields__", "__pydantic_fields__", "__struct_fields__")
 _CODE: Final = (type, FunctionType, BuiltinFunctionType, MethodType, ModuleType)
 
 
@@ -32,9 +36,9 @@ def is_remote(thing: Any) -> bool:
 
 def is_record(cls: type) -> bool:
     """Return whether the instances of a class travel as its name and their fields."""
-    return (
+    return not issubclass(cls, type) and (
         issubclass(cls, Enum)
-        or hasattr(cls, "__dataclass_fields__")
+        or any(hasattr(cls, listing) for listing in _FIELDS)
         or (issubclass(cls, tuple) and hasattr(cls, "_fields"))
     )
 
@@ -42,7 +46,7 @@ def is_record(cls: type) -> bool:
 def is_data(thing: Any) -> bool:
     """Return whether something is a value of its own, whatever it contains."""
     cls = type(thing)
-    return cls in CONTAINERS or _is_leaf(cls) or is_record(cls)
+    return cls in SCALARS or cls in CONTAINERS or _is_library_data(cls) or is_record(cls)
 
 
 def contents_of(value: Any) -> Contents:
@@ -67,19 +71,19 @@ def contents_of(value: Any) -> Contents:
     return Contents(frozenset(records), has_code, is_plain)
 
 
-def _is_leaf(cls: type) -> bool:
+def _is_library_data(cls: type) -> bool:
     numpy = sys.modules.get("numpy")
-    return (
-        cls in SCALARS
-        or cls.__module__.partition(".")[0] in _DATA_PACKAGES
-        or (numpy is not None and issubclass(cls, numpy.ndarray | numpy.generic))
+    return cls.__module__.partition(".")[0] in _DATA_PACKAGES or (
+        numpy is not None and issubclass(cls, numpy.ndarray | numpy.generic)
     )
 
 
 def _parts(value: Any) -> list[Iterable[Any]]:
     if isinstance(value, dict):
         return [value.keys(), value.values()]
-    if isinstance(value, list | tuple | set | frozenset):
+    if isinstance(value, list | tuple | set | frozenset | deque):
         return [value]
-    fields = getattr(type(value), "__dataclass_fields__", ())
+    if not is_record(cls := type(value)):
+        return []
+    fields = [name for listing in _FIELDS for name in getattr(cls, listing, ())]
     return [[getattr(value, name, None) for name in fields]]

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import linecache
+import sys
 from typing import Any, Final
 
 from actors.sent_code.code import Code
-from actors.sent_code.members import functions_of
 from actors.sent_code.survey import Survey
 
 _REMEMBERED: Final = 256
@@ -30,6 +30,5 @@ def gather(definition: Any) -> tuple[Code, dict[str, Any]]:
 
 def keep_source(definition: Any) -> None:
     """Read a definition's file now, so that its author may edit it while the program runs."""
-    for function in functions_of(definition)[:1]:
-        if code := getattr(function, "__code__", None):
-            linecache.getlines(code.co_filename)
+    module = sys.modules.get(definition.__module__)
+    linecache.getlines(getattr(module, "__file__", None) or "")

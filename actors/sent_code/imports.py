@@ -18,6 +18,8 @@ def by_own_name(thing: Any) -> Imported | None:
     """Return the import of a module, or of a class or function under the name that it knows."""
     if isinstance(thing, ModuleType):
         return Imported("os.path" if thing is os.path else thing.__name__)
+    if thing is ...:
+        return Imported("builtins", "Ellipsis")
     own = thing.wrapped if is_remote(thing) else thing
     if not callable(own):
         return None

@@ -8,12 +8,14 @@ import sys
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from functools import reduce
-from typing import Any
+from typing import Any, Final
+from weakref import WeakValueDictionary
 
 from actors.core.python.loading import LoadingStopped, loading
 from actors.sent_code.code import (
     Bound,
     Called,
+    Class,
     Code,
     Constant,
     Defined,
@@ -25,6 +27,8 @@ from actors.sent_code.code import (
 )
 from actors.sent_code.loaded import IMPORTS, Surroundings
 
+_CLASSES: Final[WeakValueDictionary[str, type]] = WeakValueDictionary()
+
 
 def load(code: Code, values: Mapping[str, Callable[[], Any]]) -> Any:
     """Return the undecorated definition. Each value is asked for once, after its classes exist.
@@ -35,10 +39,15 @@ def load(code: Code, values: Mapping[str, Callable[[], Any]]) -> Any:
     made: list[Any] = []
     for step in code.steps:
         made.append(_run(step, made, values))
+    for step, namespace in zip(code.steps, made, strict=True):
+        if isinstance(step, Namespace):  # an older class of the same name may have come later
+            names = {name: each for name, each in namespace.items() if not name.startswith("__")}
+            vars(sys.modules["__main__"]).update(names)
     return made[code.result]
 
 
 def _run(step: Step, made: list[Any], values: Mapping[str, Callable[[], Any]]) -> Any:
+    main = vars(sys.modules["__main__"])
     match step:
         case Imported():
             return _imported(step)
@@ -54,10 +63,14 @@ def _run(step: Step, made: list[Any], values: Mapping[str, Callable[[], Any]]) -
         case Namespace():
             return {"__name__": "__main__", "__builtins__": builtins}
         case Bound(namespace, name, value):
-            made[namespace][name] = vars(sys.modules["__main__"])[name] = made[value]
+            made[namespace][name] = main[name] = made[value]
             return None
         case Defined():
             return _defined(step, made)
+        case Class(index, identity):
+            cls = _CLASSES.setdefault(identity, made[index]) if identity else made[index]
+            main[cls.__qualname__] = cls  # values name their class
+            return cls
 
 
 def _imported(step: Imported) -> Any:
@@ -80,8 +93,4 @@ def _defined(step: Defined, made: list[Any]) -> Any:
     from actors.sent_code.defining import define  # code that travels by name needs no parser
 
     around = Surroundings(made[step.namespace], {name: made[each] for name, each in step.cells})
-    definition = define(step.source, around, {where: made[each] for where, each in step.known})
-    is_global_class = isinstance(definition, type) and not step.source.prefix
-    if is_global_class and definition.__name__ not in around.namespace:
-        vars(sys.modules["__main__"])[definition.__name__] = definition  # values name their class
-    return definition
+    return define(step.source, around, {where: made[each] for where, each in step.known})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import sys
 from contextlib import suppress
 from functools import cached_property, partialmethod, singledispatchmethod
 from types import FunctionType
@@ -39,6 +40,28 @@ def assigned_in(statement: ast.ClassDef) -> dict[str, ast.expr | None]:
                 if not name.startswith("__"):
                     found[name] = value
     return found
+
+
+def differences(cls: type, statement: ast.ClassDef) -> int:
+    """Count the attributes, fields and constants in which a class differs from a statement."""
+    assigned = assigned_in(statement)
+    members = {name: each.value for name, each in getattr(cls, "__members__", {}).items()}
+    fields = {name for name in (*_annotated(cls), *members) if not name.startswith("__")}
+    values = {**vars(cls), **vars(cls).get("_field_defaults", {}), **members}
+    constants = {name: each.value for name, each in assigned.items() if type(each) is ast.Constant}
+    return (
+        len(fields - assigned.keys())
+        + len(assigned.keys() - fields - values.keys())
+        + sum(repr(values.get(name)) != repr(each) for name, each in constants.items())
+    )
+
+
+def _annotated(cls: type) -> dict[str, Any]:
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        return annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
+    return dict(vars(cls).get("__annotations__", {}))
 
 
 def wrapped_by(wrapper: Any) -> Any:

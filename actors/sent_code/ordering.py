@@ -21,6 +21,7 @@ class Node:
         self.name = name
         self.step: Callable[[Index], Step]
         self.runs_code = False
+        self.has_state = False
         self.before: list[Node] = []
         self.rather_before: list[Node] = []
         self.after: list[Node] = []
@@ -31,6 +32,15 @@ def in_order(result: Node) -> Code:
     order = _Order()
     order.complete([result])
     return Code(tuple(order.steps), order.indexes[result])
+
+
+def reached_from(node: Node) -> set[Node]:
+    """Return a node and all that it needs to be complete."""
+    reached, new = set[Node](), {node}
+    while new:
+        reached |= new
+        new = {other for each in new for other in (*each.before, *each.after)} - reached
+    return reached
 
 
 class _Order:

@@ -9,12 +9,13 @@ import warnings
 from collections.abc import Iterator
 from functools import lru_cache
 from importlib.machinery import SourceFileLoader
+from operator import itemgetter
 from types import CodeType, FunctionType
 from typing import Any, Final, NamedTuple
 
 from actors.sent_code.code import Source
 from actors.sent_code.loaded import SOURCES, Surroundings
-from actors.sent_code.members import assigned_in, functions_of
+from actors.sent_code.members import differences, functions_of
 from actors.sent_code.syntax import Function, Statement, first_line, parsed
 
 _COMMAND: Final = "<string>"  # the file name of `python -c`
@@ -140,36 +141,26 @@ def _texts_with(function: FunctionType) -> Iterator[Text]:
 
 
 def _class_without_methods(cls: type, namespace: dict[str, Any]) -> Written | None:
-    """Return the newest statement that fits a class, because a class doesn't know its file."""
+    """Return the newest statement that fits a class best, because a class doesn't know its file."""
     line = vars(cls).get("__firstlineno__")  # since Python 3.13
-    fields = {*_field_names(cls)}
-    for text in texts_of(namespace):
-        fitting = [
-            each
-            for each in text.written
-            if each.qualified_name == cls.__qualname__
-            and isinstance(each.statement, ast.ClassDef)
-            and (line is None or each.begins_at(line))
-            and assigned_in(each.statement).keys() <= fields | {*dir(cls)}
-        ]
-        if len({ast.dump(each.statement) for each in fitting}) > 1:
-            raise TypeError(
-                f"can't send {cls.__qualname__}, because {text.file} defines several classes of "
-                "that name; rename one"
-            )
-        if fitting:
-            return fitting[0]
-    return None
-
-
-def _field_names(cls: type) -> Iterator[str]:
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        yield from annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
-    else:
-        yield from vars(cls).get("__annotations__", ())
-    yield from getattr(cls, "__members__", ())
+    candidates = [
+        (differences(cls, each.statement), each)
+        for text in texts_of(namespace)
+        for each in text.written
+        if each.qualified_name == cls.__qualname__
+        and isinstance(each.statement, ast.ClassDef)
+        and (line is None or each.begins_at(line))
+    ]
+    if not candidates:
+        return None
+    fewest, best = min(candidates, key=itemgetter(0))
+    rivals = [each for count, each in candidates if count == fewest and each.text is best.text]
+    if len({ast.dump(each.statement) for each in rivals}) > 1:
+        raise TypeError(
+            f"can't send {cls.__qualname__}, because {best.text.file} defines several classes of "
+            "that name; rename one"
+        )
+    return best
 
 
 def _inputs() -> list[tuple[str, str]]:

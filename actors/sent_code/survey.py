@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import hashlib
 import operator
 import sys
 from collections.abc import Callable
@@ -12,11 +13,11 @@ from types import CellType, FunctionType, ModuleType
 from typing import Any, Final
 
 from actors.sent_code import code
-from actors.sent_code.data import CONTAINERS, SCALARS, contents_of, is_data, is_remote
+from actors.sent_code.data import CONTAINERS, SCALARS, contents_of, is_data, is_record, is_remote
 from actors.sent_code.imports import as_the_script_did, by_own_name, submodules
 from actors.sent_code.members import wrapped_by
 from actors.sent_code.needs import Needs, needs_of
-from actors.sent_code.ordering import Node, in_order
+from actors.sent_code.ordering import Node, in_order, reached_from
 from actors.sent_code.recipes import Recipe, recipe_for, recipe_for_class
 from actors.sent_code.results import changed_attributes, known_results
 from actors.sent_code.scopes import Scope
@@ -36,6 +37,8 @@ class Survey:
         self._values: dict[int, tuple[Read, Node]] = {}
         self._steps: dict[code.Step, Node] = {}
         self._variables: dict[tuple[int, str], Node] = {}
+        self._classes: list[Node] = []
+        self._identities: dict[Node, str] = {}
         self._missing: dict[str, str] = {}
         self._assigned: set[str] = set()
         self._namespace = vars(sys.modules["__main__"])  # of the statement at hand
@@ -49,7 +52,17 @@ class Survey:
                     f"can't send {user}, because it uses the name {name}, which has no value here; "
                     f"define {name} first, or pass it as an argument"
                 )
+        self._identities = {node: self._identity(node) for node in self._classes}
         self.code = in_order(result)
+
+    def _identity(self, record: Node) -> str:
+        """Return a digest of all that a class uses, or "" if some of that has state."""
+        reached = reached_from(record)
+        if any(each.has_state or each.name in self._assigned for each in reached):
+            return ""
+        alone = in_order(record)
+        values = [self.watch.fixed(each.name) for each in alone.steps if type(each) is code.Value]
+        return hashlib.sha256(ascii((alone, values)).encode()).hexdigest()[:32]
 
     def _read(self, name: str, read: Read) -> Node:
         """Return the node for whatever a variable or an attribute holds."""
@@ -68,7 +81,7 @@ class Survey:
         node = self._plain(step)
         self._values[id(thing)] = read, node
         records = sorted(contents.records, key=lambda cls: (cls.__module__, cls.__qualname__))
-        node.runs_code = True
+        node.runs_code, node.has_state = True, type(thing) not in SCALARS
         node.before = [self._part(cls.__qualname__, cls) for cls in records]
         return node
 
@@ -103,6 +116,7 @@ class Survey:
         if isinstance(thing, FunctionType):
             return self._function(node, thing)
         if recipe := recipe_for(thing):
+            node.has_state = type(thing) is object  # its identity
             return self._follow(node, recipe)
         del self._things[id(thing)]
         return None
@@ -122,7 +136,14 @@ class Survey:
             return None
         named = scope.reader(scope.written.statement.name)()
         is_outermost = named is MISSING or wrapper is (named.wrapped if is_remote(named) else named)
-        return self._define(node, function, scope, decorators if is_outermost else depth)
+        self._define(node, function, scope, decorators if is_outermost else depth)
+        is_dispatcher = isinstance(wrapper, FunctionType) and hasattr(wrapper, "dispatch")
+        for cls, variant in vars(wrapper).get("registry", {}).items() if is_dispatcher else ():
+            if variant is not function:
+                register = Recipe(getattr, (wrapper, "register"))
+                call = Recipe(operator.call, (register, cls, variant))
+                node.after.append(self._part(node.name, call))
+        return node
 
     def _member(self, node: Node, thing: Any) -> Node | None:
         """Reach a method or an inner class through its class."""
@@ -138,16 +159,19 @@ class Survey:
         getter = Recipe(operator.attrgetter, (".".join(path),))
         return self._follow(node, Recipe(operator.call, (getter, owner)))
 
-    def _class(self, node: Node, cls: type) -> Node:
+    def _class(self, shared: Node, cls: type) -> Node:
+        node = Node(shared.name)
+        shared.before = [node]
+        shared.has_state = not is_record(cls) and not issubclass(cls, BaseException)
+        shared.step = lambda index: code.Class(index(node), self._identities.get(shared, ""))
+        self._classes.append(shared)
         try:
             scope = Scope(cls)
         except NoSource:
-            if recipe := recipe_for_class(cls):
-                self._follow(node, recipe)
-                if self._namespace.get(cls.__name__) is cls:  # values name their class
-                    node.after.append(self._global(self._namespace, cls.__name__))
-                return node
-            raise
+            if not (recipe := recipe_for_class(cls)):
+                raise
+            self._follow(node, recipe)
+            return shared
         self._define(node, cls, scope, scope.decorators())
         statement, attributes = scope.written.statement, vars(cls)
         assert isinstance(statement, ast.ClassDef)
@@ -159,7 +183,7 @@ class Survey:
                 self._set(node, name, self._read(f"{cls.__name__}.{name}", read))
             elif not name.startswith("__"):
                 self.watch.same(read)
-        return node
+        return shared
 
     def _function(self, node: Node, function: FunctionType) -> Node:
         if function.__code__.co_name == "<lambda>":
@@ -209,7 +233,7 @@ class Survey:
         """Give a definition one of the variables that it uses."""
         read, cell = scope.reader(name), scope.cell(name)
         thing = read()
-        if thing is MISSING or (name in needs.annotations and not _is_type(thing)):
+        if thing is MISSING or (name in needs.annotations and not self._suits_annotations(thing)):
             self.watch.same(read)
             if name not in needs.optional and (cell or not hasattr(builtins, name)):
                 self._missing[name] = scope.written.qualified_name
@@ -225,6 +249,15 @@ class Survey:
             for module in sorted({each for path in paths for each in submodules(thing, path)}):
                 if self.watch.equal(partial(sys.modules.__contains__, module)):
                     node.before.append(self._plain(code.Imported(module)))
+
+    def _suits_annotations(self, thing: Any) -> bool:
+        """Return whether something is worth sending, although only an annotation names it."""
+        return bool(
+            isinstance(thing, type | int | float)
+            or by_own_name(thing)
+            or recipe_for(thing)
+            or as_the_script_did(thing, self._namespace)
+        )
 
     def _global(self, namespace: dict[str, Any], name: str) -> Node:
         key = id(namespace), name
@@ -249,6 +282,7 @@ class Survey:
         if id(container) in self._things:
             return self._things[id(container)][1]
         node, cls = Node(name), type(container)
+        node.has_state = True
         self._things[id(container)] = container, node
         parts = (lambda: [*container, *container.values()]) if cls is dict else (lambda: container)
         kept = list(parts())
@@ -284,14 +318,6 @@ class Survey:
 
     def _plain(self, step: code.Step) -> Node:
         return self._steps.setdefault(step, _node(step))
-
-
-def _is_type(thing: Any) -> bool:
-    """Return whether an annotation can use something."""
-    is_alias = type(thing).__module__ in ("typing", "types") and (
-        by_own_name(thing) or recipe_for(thing)
-    )
-    return isinstance(thing, type | ModuleType) or bool(is_alias)
 
 
 def _node(step: code.Step) -> Node:

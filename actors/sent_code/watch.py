@@ -43,6 +43,10 @@ class Watch:
         self._values[name] = read
         return name
 
+    def fixed(self, name: str) -> Any:
+        """Return one of the values, and expect it to stay the same."""
+        return self.same(self._values[name])
+
     def is_unchanged(self) -> bool:
         """Return whether the `Code` is still right."""
         return all(check() for check in self._checks)

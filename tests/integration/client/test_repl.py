@@ -49,6 +49,21 @@ def run(node: NodeProcess, home: Path, program: str, *args: str) -> tuple[int, s
     return done.returncode, done.stdout, done.stderr
 
 
+def test_a_piped_program_can_send_its_definitions(node: NodeProcess, tmp_path: Path) -> None:
+    program = """\
+import __main__
+from actors.sent_code.gathering import gather
+from actors.sent_code.loading import load
+class Broken(Exception): pass
+def fail(): raise Broken(actors.__name__)
+print(__main__.Broken is Broken)
+load(gather(fail)[0], {})()
+"""
+    code, out, err = run(node, tmp_path, program)
+    assert (code, out, err.splitlines()[-1]) == (1, "True\n", "Broken: actors")
+    assert "def fail(): raise Broken" in err
+
+
 NAMED_ACTORS = """
 @actors.remote
 class Echo:

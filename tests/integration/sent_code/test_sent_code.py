@@ -193,6 +193,90 @@ def test_loaded_code_can_be_sent_on_and_keeps_its_lines(script, tmp_path):
     assert lines[-3:] == ["Broken: ('no', True)", "", "done"]
 
 
+def test_two_loads_share_a_record_class_unless_what_it_uses_has_changed(script):
+    assert script("""
+        from dataclasses import dataclass
+        SCALE, SEEN = 2, []
+        @dataclass
+        class Point:
+            x: int
+            def scaled(self):
+                return self.x * SCALE
+        @dataclass
+        class Visit:
+            def note(self):
+                SEEN.append(1)
+        class Tally:
+            n = 0
+        def one(): return Point, Visit, Tally
+        def two(): return Point, Visit, Tally, 2
+        first, second = packed(one), packed(two)
+        SCALE = 3
+        first, second, third = (unpacked(*each)() for each in (first, second, packed(two)))
+        print([a is b for a, b in zip(first, second)], first[0](1).scaled(), third[0](1).scaled())
+    """) == ["[True, False, False] 2 3"]
+
+
+def test_annotations_mean_what_they_meant(script):
+    assert script("""
+        import msgspec
+        from collections import deque
+        from dataclasses import KW_ONLY, dataclass, fields
+        from functools import singledispatch
+        Size = tuple[int, ...] | None
+        class Box(msgspec.Struct):
+            size: Size = None
+        class Lid(msgspec.Struct):
+            pass
+        class Argument:
+            pass
+        @dataclass
+        class Order:
+            _: KW_ONLY
+            n: int = 1
+        LIDS = deque([Lid()])
+        @singledispatch
+        def show(thing):
+            return "thing"
+        @show.register
+        def _(thing: int):
+            return "number"
+        def run(argument: Argument = None):
+            import __main__
+            box = msgspec.convert({"size": [1]}, Box)
+            return box, len(fields(Order)), LIDS, show(1), show(""), __main__.Argument.__name__
+        far(run)
+    """) == ["(Box(size=(1,)), 1, deque([Lid()]), 'number', 'thing', 'Argument')"]
+
+
+def test_a_class_without_methods_is_told_from_a_later_one_of_its_name(python):
+    typed = "".join(
+        f"@dataclass\nclass Point:\n    {body}\n\nkept.append(Point)\n"
+        for body in ("x: int = 1; y: int = 2", "x: int = 1", "x: int = 3")
+    )
+    typed = f"{HEAD}from dataclasses import dataclass\nkept = []\n{typed}"
+    assert python("-i", typed=f"{typed}for each in kept: far(each)\n\n") == [
+        "Point(x=1, y=2)",
+        "Point(x=1)",
+        "Point(x=3)",
+    ]
+
+
+def test_a_repeated_gathering_reuses_the_code_and_sees_changes(script):
+    assert script("""
+        from actors.sent_code.gathering import gather
+        def get(): return A, B
+        A = B = [1]
+        code, values = gather(get)
+        A.append(2)
+        print(gather(get)[0] is code, gather(get)[1])
+        B = [3]
+        print(gather(get)[1])
+        A = len
+        print(gather(get)[1])
+    """) == ["True {'A': [1, 2]}", "{'A': [1, 2], 'B': [3]}", "{'B': [3]}"]
+
+
 def test_what_cannot_be_sent_is_refused_by_name(script):
     lines = script("""
         double = lambda x: 2 * x
@@ -208,6 +292,16 @@ def test_what_cannot_be_sent_is_refused_by_name(script):
         "can't send b, because it uses the name later, which has no value here",
         "can't send made, because Python has no source for it",
     ]
+
+
+def test_a_script_may_be_edited_once_its_source_is_kept(script):
+    assert script("""
+        from actors.sent_code.gathering import keep_source
+        def one(): return 1
+        keep_source(one)
+        open(__file__, "w").close()
+        far(one)
+    """) == ["1"]
 
 
 def test_a_script_that_was_edited_is_not_sent_in_place_of_what_runs(script):
