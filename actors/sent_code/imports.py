@@ -4,22 +4,29 @@ from __future__ import annotations
 
 import os.path
 import sys
+import types
 from collections.abc import Iterator
 from types import BuiltinFunctionType, MethodType, ModuleType
-from typing import Any
+from typing import Any, Final
 
 from actors.sent_code.code import Imported
 from actors.sent_code.data import is_remote
 from actors.sent_code.loaded import IMPORTS
 from actors.sent_code.sources import texts_of
 
+_MISNAMED: Final = {id(...): Imported("builtins", "Ellipsis")} | {
+    id(getattr(types, name)): Imported("types", name)
+    for name in types.__all__
+    if name.endswith("Type")
+}
+
 
 def by_own_name(thing: Any) -> Imported | None:
     """Return the import of a module, or of a class or function under the name that it knows."""
     if isinstance(thing, ModuleType):
         return Imported("os.path" if thing is os.path else thing.__name__)
-    if thing is ...:
-        return Imported("builtins", "Ellipsis")
+    if id(thing) in _MISNAMED:
+        return _MISNAMED[id(thing)]
     own = thing.wrapped if is_remote(thing) else thing
     if not callable(own):
         return None

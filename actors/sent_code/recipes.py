@@ -62,7 +62,6 @@ def _alias(thing: Any) -> Recipe | None:
     origin, arguments = typing.get_origin(thing), typing.get_args(thing)
     if origin is None or not arguments:
         return None
-    arguments = tuple(None if each is types.NoneType else each for each in arguments)
     return Recipe(
         operator.getitem, (typing.Union if origin is types.UnionType else origin, arguments)
     )
