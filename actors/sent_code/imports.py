@@ -17,7 +17,7 @@ from actors.sent_code.sources import texts_of
 _MISNAMED: Final = {id(...): Imported("builtins", "Ellipsis")} | {
     id(getattr(types, name)): Imported("types", name)
     for name in types.__all__
-    if name.endswith("Type")
+    if getattr(types, name).__module__ == "builtins"
 }
 
 
