@@ -48,6 +48,7 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     lacks_state: bool = False  # it ran in a pool, and its last checkpoint didn't come back
     image: UsedImage | None = None
     notices: tuple[Notice, ...] = ()  # from its job supervisor; only the latest attempt keeps them
+    log_lines: int = 0  # tells a deleted log from an empty one
 
 
 class Reservation(msgspec.Struct, frozen=True, array_like=True, gc=False):

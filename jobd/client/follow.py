@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from jobd.api.base.message import ApiItem
+from jobd.api.views.log_views import LogLine
 from jobd.client.operation import Operation
 
 
@@ -32,7 +33,8 @@ class Follow:
     ) -> None:
         self.operation = operation._replace(awaits_end=ends_with is not None)
         self.is_over = False
-        self.is_empty = True  # neither an item nor a gap has arrived
+        self.is_empty = True  # no item has arrived
+        self.has_loss = False  # a part that the stream has left out won't follow later
         self._kinds = kinds
         self.after = after
         self._ends_with = ends_with
@@ -43,9 +45,12 @@ class Follow:
             self.is_over = True
             return None
         if item.event in ("gap", "unreachable"):
-            self.is_empty = False
-            return Gap(msgspec.json.decode(item.data))
+            gap = Gap(msgspec.json.decode(item.data))
+            self.has_loss |= gap.what.get("skipped", item.event == "gap")
+            return gap
         if (kind := self._kinds.get(item.event)) is None:
             return None
         self.is_empty = False
-        return msgspec.json.decode(item.data, type=kind)
+        view = msgspec.json.decode(item.data, type=kind)
+        self.has_loss |= isinstance(view, LogLine) and view.truncated
+        return view

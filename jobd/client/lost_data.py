@@ -20,6 +20,12 @@ def expired_log(job_id: str, way_to_keep: str) -> Notice:
     return Notice("log_expired", text, f"to keep logs longer, use {way_to_keep}")
 
 
+def incomplete_log(job_id: str) -> Notice:
+    """Say that a log lacks lines."""
+    remedy = "if its node is away, read it again later; keep important output in `artifacts`"
+    return Notice("incomplete_log", f"some lines of the log of job {job_id} are missing", remedy)
+
+
 def incomplete_comparison(sent: Notice) -> Notice:
     """Complete the node's warning about a comparison, which may lack a remedy or a code."""
     remedy = sent.remedy or "`jobctl get JOB` shows a single job"

@@ -52,7 +52,7 @@ class LogEcho:
                 stream.write(record.text or (record.base64 or b"").decode(errors="replace"))
                 stream.flush()
         except JobdError as error:
-            if not self._is_stopped:
+            if not (self._is_stopped or error.code == "incomplete"):  # the loss has been shown
                 self._warn(f"the log of job {self._job_id} can't be shown: {error.message}")
 
     def _warn(self, text: str) -> None:

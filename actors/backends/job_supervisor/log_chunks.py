@@ -28,6 +28,7 @@ from actors.backends.job_supervisor.spool import (
 from actors.core.metrics.names import may_have_metrics
 from actors.core.metrics.redraws import may_be_drawing, superseded
 from actors.core.supervisor.log_record import (
+    MISSING,
     PARTIAL,
     SUPERVISOR,
     TRUNCATED,
@@ -122,6 +123,12 @@ class LogChunks:
         line = f"[jobd] {text}\n".encode()
         return self._write(LogRecord(self.next_seq, now_ms, SUPERVISOR, flags, line))
 
+    def end(self, now_ms: int) -> None:
+        """Close the log. Without room for a marker, a gap stands for its lost end."""
+        if self._lost_bytes and not self._tell_lost(now_ms):
+            self.next_seq += 1
+        self.close()
+
     def close(self) -> None:
         """End the chunk that is being written."""
         if self._fd != _CLOSED:
@@ -142,7 +149,8 @@ class LogChunks:
 
     def _tell_lost(self, now_ms: int) -> bool:
         """Write that bytes are missing here; False while there is still no room."""
-        if not self.note(f"{self._lost_bytes} bytes are missing here: {self.error}", now_ms):
+        text = f"{self._lost_bytes} bytes are missing here: {self.error}"
+        if not self.note(text, now_ms, MISSING):
             return False
         self._lost_bytes = 0
         return True

@@ -134,4 +134,4 @@ class LogWriter:
         for stream, redactor in self._redactors.items():
             self._feed(stream, redactor.close(), now_ms)
         self._write_open_lines(now_ms)
-        self.chunks.close()
+        self.chunks.end(now_ms)

@@ -43,7 +43,13 @@ from actors.backends.logs.job_log_archive import Archive, Archived
 from actors.core.disk.ports import LogPage, StoredLog
 from actors.core.disk.voter_copies import RUNNING_LOG
 from actors.core.spec.job_types import JOB_TYPES
-from actors.core.supervisor.log_record import LogRecord, line_count, lines_of, sound_records
+from actors.core.supervisor.log_record import (
+    MARKS_LOSS,
+    LogRecord,
+    line_count,
+    lines_of,
+    sound_records,
+)
 from actors.errors import NotFound
 from actors.limits import LOG_CHUNK_BYTES, LOG_PAGE_BYTES
 
@@ -258,6 +264,8 @@ def _page(
                     return LogPage(records, line.seq, False, gaps)
                 records.append(line)
                 size += len(line.data)
+        elif record.flags & MARKS_LOSS:  # the reader of one stream must learn of it too
+            gaps.append((record.seq, behind))
         expected = behind
     if end_seq is not None and expected < end_seq:
         gaps.append((expected, end_seq))

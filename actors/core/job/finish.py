@@ -125,6 +125,7 @@ class Ending(msgspec.Struct, frozen=True):
     lacks_state: bool = False  # its pool hasn't returned its last checkpoint
     notices: tuple[Notice, ...] = ()
     names_call: bool = False  # its detail also explains the whole job's timeout or cancellation
+    log_lines: int = 0
 
 
 LOST = Ending("lost", "node_lost")
@@ -507,6 +508,7 @@ def _summary(view: View, n: int, attempt: Attempt, ending: Ending, now_ms: int) 
         lacks_state=ending.lacks_state,
         image=ending.used_image,
         notices=ending.notices,
+        log_lines=ending.log_lines,
     )
 
 

@@ -37,9 +37,7 @@ CODES: Final[dict[str, str]] = {
     "incomplete_dataset": (
         "A dataset was made from a fan-out in which some tasks have no artifacts."
     ),
-    "incomplete_log": (
-        "The Python client couldn't show the whole log of a job for which it waited."
-    ),
+    "incomplete_log": ("Lines of a job's log are lost, or can't be read at the moment."),
     "left_by_clone": (
         "Another clone has applied definitions that your files don't contain. `--prune` refuses "
         "to delete them, because your clone may be outdated."

@@ -26,6 +26,8 @@ STDERR: Final = 2
 PARTIAL: Final = 1  # flag: a piece of a line; the stream's next record goes on with it
 TRUNCATED: Final = 2  # flag: it stands for what was dropped, as the job wrote more than is kept
 PROGRESS: Final = 4  # flag: it comes from an installation, a build or a pull, and not from the job
+MISSING: Final = 8  # flag: it stands for output that was lost for another reason than its size
+MARKS_LOSS: Final = TRUNCATED | MISSING
 
 _CRC_FROM: Final = 8
 _HEADER: Final = struct.Struct("<IIQQBB")

@@ -24,12 +24,12 @@ from actors.core.metrics.summary import AttemptMetrics, ReadMetrics
 from actors.core.records.retention_policy import policy_of
 from actors.core.store.view import View
 from actors.core.supervisor.log_record import (
+    MARKS_LOSS,
     PARTIAL,
     PROGRESS,
     STDERR,
     STDOUT,
     SUPERVISOR,
-    TRUNCATED,
     LogRecord,
     line_count,
 )
@@ -41,6 +41,7 @@ from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.line_numbers import line_numbers
+from jobd.api.jobs.log_losses import is_absent, since, with_deletion
 from jobd.api.jobs.log_notices import notices_after, notices_during
 from jobd.api.jobs.log_search import PAGE_LINES, first_lines, last_lines, line_filter
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
@@ -159,7 +160,8 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
     else:
         page = await read(query.from_, query.limit, stream=stream)
     since_ms = moment_or_ago("since", query.since, call.clock())
-    lines = [_line(query.task, attempt, r) for r in _packed(page.records) if r.time_ms >= since_ms]
+    shown = since(page, since_ms)
+    lines = [_line(query.task, attempt, record) for record in _packed(shown.records)]
     if query.numbered and lines:
         asked = ReadMetrics(key, with_curves=False, with_line_marks=True)
         marks = (await _summary(call.gateway, asked, node)).line_marks
@@ -169,11 +171,10 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
         )
         lines = [msgspec.structs.replace(line, number=numbers[line.seq]) for line in lines]
     kept_from_ms = call.clock() - policy_of(call.gateway.view).logs_ms
-    is_empty = attempt > 0 and page.end and page.next_seq <= 0
-    expired = is_empty and _ended_ms(progress or job, attempt) < kept_from_ms
-    return Reply(
-        LogPageView(lines, page.next_seq, page.end, page.gaps, attempt, older or None, expired)
-    )
+    is_old = _ended_ms(progress or job, attempt) < kept_from_ms
+    expired = attempt > 0 and is_absent(page) and is_old
+    gaps = [] if expired else with_deletion(shown, progress or job, attempt, since_ms).gaps
+    return Reply(LogPageView(lines, page.next_seq, page.end, gaps, attempt, older or None, expired))
 
 
 async def _recent(gateway: Gateway, attempt: str, node: str | None) -> list[LogRecord]:
@@ -207,7 +208,8 @@ async def stream_logs(call: Call[StreamQuery, None]) -> Stream | Reply:
     """Stream a job's log until the job finishes.
 
     The last event, `end`, contains the finished job. If you reconnect after `end`, the response is
-    204, which tells an EventSource to stop.
+    204, which tells an EventSource to stop. Lines are missing after a `gap` event, and after an
+    `unreachable` event with `skipped`.
     """
     job_id, query = call.path("id"), call.query
     if call.last_event_id == _END:
@@ -271,7 +273,7 @@ class LogTail:
         self.last_task = 0
         self.one_task = False
         self.over = False
-        self._told_of: tuple[int, int] | None = None  # the attempt that was told as unreachable
+        self._told_of: tuple[int, int, bool] | None = None  # the last `unreachable` item
         self._noticed: list[str] = []
 
     async def advance(self) -> Items:
@@ -291,9 +293,9 @@ class LogTail:
             ended = not newest or progress.state != "running"
             before = self.place
             try:
-                items = await self._page() if self.place.attempt else []
+                items = await self._page(progress) if self.place.attempt else []
             except NodeUnreachable as error:
-                items = self._unreachable(error)
+                items = self._unreachable(error, not newest or progress.state in TERMINAL)
             if items:
                 yield items
             if self.place != before:
@@ -321,35 +323,34 @@ class LogTail:
         new = (text for text in self._noticed if text not in told)
         return [Item("notice", {"task": task, "attempt": attempt, "message": text}) for text in new]
 
-    def _unreachable(self, error: NodeUnreachable) -> list[Item]:
-        """Tell once of an attempt whose node can't be reached, and from where its log is missing.
+    def _unreachable(self, error: NodeUnreachable, is_skipped: bool) -> list[Item]:
+        """Report an attempt whose node can't be reached, and from where its log is missing.
 
-        One that has ended is passed by; for one that runs, the stream goes on once it can.
+        The stream waits for a running attempt. It reports the attempt again if it then skips it.
         """
         task, attempt, seq = self.place
-        if self._told_of == (task, attempt):
+        if self._told_of == (task, attempt, is_skipped):
             return []
-        self._told_of = (task, attempt)
+        self._told_of = (task, attempt, is_skipped)
         what = {"task": task, "attempt": attempt, "from": seq, "node": error.node}
         message = with_node_names(self._gateway.view, error.message)
-        return [Item("unreachable", what | {"message": message})]
+        return [Item("unreachable", what | {"message": message, "skipped": is_skipped})]
 
-    async def _page(self) -> list[Item]:
+    async def _page(self, progress: Progress) -> list[Item]:
         task, attempt, seq = self.place
         node = node_of_attempt(self._view, self._job_id, task, attempt)
         page = await self._gateway.reads.log(
             self._job_id, task, attempt, seq, PAGE_LINES, self._stream, node=node
         )
+        page = with_deletion(since(page, self._since_ms), progress, attempt, self._since_ms)
         self.place = Place(task, attempt, page.next_seq)
         items = [
             Item("gap", {"task": task, "attempt": attempt, "from": low, "to": high})
             for low, high in page.gaps
         ]
         for record in _packed(page.records):
-            if record.time_ms >= self._since_ms:
-                behind = Place(task, attempt, record.seq + line_count(record.data))
-                line = _line(task, attempt, record)
-                items.append(Item("log", line, str(behind)))
+            behind = Place(task, attempt, record.seq + line_count(record.data))
+            items.append(Item("log", _line(task, attempt, record), str(behind)))
         return items
 
     def _is_final(self) -> bool:
@@ -406,6 +407,6 @@ def _line(task: int, attempt: int, record: LogRecord) -> LogLine:
         text=text,
         base64=record.data if text is None else None,
         partial=bool(record.flags & PARTIAL),
-        truncated=bool(record.flags & TRUNCATED),
+        truncated=bool(record.flags & MARKS_LOSS),
         progress=bool(record.flags & PROGRESS),
     )

@@ -11,8 +11,8 @@ class LogLine(msgspec.Struct, frozen=True, omit_defaults=True, kw_only=True):
     """One or more whole log lines with their newlines, or part of one line if `partial` is true.
 
     The content is in `text` if it is valid UTF-8, and in `base64` otherwise. Each line has a
-    sequence number, and `seq` is the number of the first. `truncated` is true if the job wrote more
-    than the log can keep. If you ask for it, `number` is the line number, which skips redraws.
+    sequence number, and `seq` is the number of the first. `truncated` marks JobD's note about
+    lost output. If you ask for it, `number` is the line number, which skips redraws.
     `progress` marks the output of an installation, an image build or a pull.
     """
 

@@ -20,9 +20,10 @@ from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import Failure
-from jobd.cli.base.output import note, warn
+from jobd.cli.base.output import warn
 from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
+from jobd.cli.jobs.log_copy import LogCopy
 from jobd.client.endpoints import Ops
 from jobd.client.lost_data import expired_log
 from jobd.client.operation import Operation
@@ -33,34 +34,31 @@ PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 _line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
-_Write = Callable[[dict[str, Any]], None]
 
 
 def follow_log(
     client: Client,
-    job_id: str,
+    copy: LogCopy,
     *,
     attempt: int = 0,
     task: int | None = None,
     since: str | None = None,
     tail: int = 0,
     on_running: Callable[[dict[str, Any]], None] | None = None,
-    on_record: _Write,
     on_notice: Callable[[str], None],
 ) -> dict[str, Any]:
     """Copy a job's log until the job is over; return the job as it ended.
 
     `attempt` is the first one to tell, 0 the last there is; `tail` how many of the lines that it
     has written, 0 all. Until the first output comes, a terminal is told what the job waits for.
-    `on_record` shows a record, and `on_notice` the node's news about the job.
+    `on_notice` shows the node's news about the job.
     """
+    job_id = copy.job_id
     query = {"attempt": attempt, "task": task, "since": since, "stream": None}
     after = ""
     if tail:
         task = task or 0
-        page = _print_tail(
-            client, job_id, tail, on_record, task=task, attempt=attempt or None, since=since
-        )
+        page = _print_tail(client, copy, tail, task, attempt=attempt or None, since=since)
         after = f"{task}.{page['attempt']}.{page['next_from']}" if page["attempt"] else ""
     with telling_why(client, job_id, on_running) as line:
         if tail and page["items"]:
@@ -74,7 +72,7 @@ def follow_log(
                 if event == "end":
                     ended: dict[str, Any] = data
                     return ended
-                _tell(event, data, on_record)
+                copy.event(event, data)
                 after = place or after
                 if not query["stream"] and output_is_lost():
                     query["stream"] = "stderr"  # the other may go on for long, to nobody
@@ -89,7 +87,7 @@ def print_log(
     attempt: int | None,
     since: str | None,
     tail: int,
-    on_record: _Write,
+    copy: LogCopy,
 ) -> bool:
     """Copy an attempt's log (None: the last) as far as it is written; return whether it expired.
 
@@ -97,16 +95,13 @@ def print_log(
     behind the first page: that is several times as fast.
     """
     if tail:
-        page = _print_tail(
-            client, job["id"], tail, on_record, task=task, attempt=attempt, since=since
-        )
+        page = _print_tail(client, copy, tail, task, attempt=attempt, since=since)
         return bool(page.get("expired"))
     start = 0
     query = {"task": task, "attempt": attempt, "since": since, "limit": PAGE_LINES}
     while True:
         page = client.call(Ops.read_logs(job["id"], **query, **{"from": start}))
-        for record in page["items"]:
-            on_record(record)
+        copy.page(page, task)
         if page["end"] or page["next_from"] <= start:
             return bool(page.get("expired"))
         start = page["next_from"]
@@ -119,7 +114,7 @@ def print_log(
             break
         if event == "unreachable":
             raise Failure(data["message"])
-        _tell(event, data, on_record)
+        copy.event(event, data)
     return False
 
 
@@ -145,34 +140,26 @@ def note_expired(job_id: str) -> None:
 
 
 def _print_tail(
-    client: Client, job_id: str, count: int, on_record: _Write, **query: Any
+    client: Client, copy: LogCopy, count: int, task: int, **query: Any
 ) -> dict[str, Any]:
     """Print the last lines as a terminal would show them, and return the newest page."""
     pages: list[dict[str, Any]] = []
     while count > 0:
-        page = client.call(Ops.read_logs(job_id, **query, tail=min(count, LOG_TAIL_LINES)))
+        page = client.call(
+            Ops.read_logs(copy.job_id, task=task, **query, tail=min(count, LOG_TAIL_LINES))
+        )
         pages.append(page)
         count -= sum(_data_of(record).count(b"\n") or 1 for record in page["items"])
         if not page["next_before"]:
             break
         query |= {"attempt": page["attempt"], "before": page["next_before"]}
     for page in reversed(pages):
-        for record in page["items"]:
-            on_record(record)
+        copy.page(page, task, is_tail=True)
     return pages[0]
 
 
 def _data_of(record: dict[str, Any]) -> bytes:
     return base64.b64decode(record["base64"]) if "base64" in record else record["text"].encode()
-
-
-def _tell(event: str, data: dict[str, Any], write: _Write) -> None:
-    if event == "log":
-        write(data)
-    elif event == "gap":
-        note(f"jobctl: lines {data['from']} to {data['to'] - 1} of the log are lost")
-    elif event == "unreachable":
-        note(f"jobctl: attempt {data['attempt']}: {data['message']}")
 
 
 def write_record(record: dict[str, Any]) -> None:

@@ -33,6 +33,7 @@ from jobd.cli.jobs.follow import (
 )
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
+from jobd.cli.jobs.log_copy import LogCopy
 from jobd.cli.jobs.log_warnings import LogWarnings
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, body_of
@@ -86,6 +87,7 @@ def logs(
     are printed one task after another, and --tail applies to each task.
     """
     job, warnings = session.client.call(Ops.get_job(job_id)), LogWarnings()
+    copy = LogCopy(job_id, warnings.copy)
     if job["reason"] == "cached":
         note(f"jobctl: job {shown_id(job_id)} has no log, because it {job['detail']}")
     if not follow:
@@ -99,7 +101,7 @@ def logs(
                 attempt=attempt,
                 since=since,
                 tail=tail or 0,
-                on_record=warnings.copy,
+                copy=copy,
             )
             for one in (range(job["tasks"]) if task is None else [task])
         ]
@@ -116,12 +118,11 @@ def logs(
             note_expired(job_id)
         ended = follow_log(
             session.client,
-            job_id,
+            copy,
             attempt=attempt or 0,
             task=task,
             since=since,
             tail=tail or 0,
-            on_record=warnings.copy,
             on_notice=warnings.tell,
         )
     if is_watched():

@@ -46,14 +46,16 @@ class Stay(NamedTuple):
     typed: TypedLine | None = None
     arrival: Arrival | None = None
     shown_codes: Collection[str] = ()  # of the warnings that the log has shown
+    lacks_output: bool = False  # a program has got only a part of it
 
 
 def end_job(client: Client, ended: dict[str, Any], stay: Stay | None = None) -> int:
     """Print the ending of a job, and return its exit code."""
     end_open_line()
+    stay = stay or Stay()
     with without_waiting():  # the exit code matters more than any advice
-        write_ending(_ending(client, _detailed(client, ended), stay or Stay()))
-    return failure.of_job(ended)
+        write_ending(_ending(client, _detailed(client, ended), stay))
+    return failure.of_job(ended) or (failure.NOT_FOUND if stay.lacks_output else 0)
 
 
 def _detailed(client: Client, ended: dict[str, Any]) -> dict[str, Any]:

@@ -5,6 +5,7 @@ A `purpose`, such as `for 2027-01-09`, completes the first line on a terminal.
 
 from __future__ import annotations
 
+import sys
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +19,7 @@ from jobd.cli.base.screen_reads import hinted_id, printed_id
 from jobd.cli.jobs.follow import end_open_line, follow_log, wait_for
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
+from jobd.cli.jobs.log_copy import LogCopy
 from jobd.cli.jobs.narrator import Narrator
 from jobd.cli.jobs.seen import mark_seen
 from jobd.client.endpoints import Ops
@@ -85,14 +87,14 @@ def see_job_end(
 ) -> tuple[dict[str, Any], Stay]:
     """Show a new job's start, and with `follow` its output. Return the finished job."""
     narrator = Narrator(client, job_id, purpose)
+    copy = LogCopy(job_id, narrator.logged)
     with closing(narrator.line):
         if follow:
             ended = follow_log(
                 client,
-                job_id,
+                copy,
                 attempt=1,
                 on_running=lambda _: narrator.started(),
-                on_record=narrator.logged,
                 on_notice=narrator.warnings.tell,
             )
         else:
@@ -105,6 +107,7 @@ def see_job_end(
         has_shown_log=follow,
         has_shown_start=narrator.has_shown_start,
         shown_codes=narrator.warnings.codes,
+        lacks_output=copy.lacks_result(ended) and not sys.stdout.isatty(),
     )
 
 

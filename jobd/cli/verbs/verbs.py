@@ -240,7 +240,7 @@ def _command(verb: str, kind: str, text: str | None) -> click.Command:
             if verb == "get" and targets[0].definition and is_screen(options["form"]):
                 _print_header(session, targets[0].definition)
             doer(verb, targets[0].kind)(session, targets[0].name, **fitting[targets[0].kind])
-            if "log_expired" in warned_codes():  # the logs of other jobs have been printed first
+            if verb == "logs" and warned_codes() & {"log_expired", "incomplete_log"}:
                 raise Failure("", exit_code=NOT_FOUND)
 
     takes_several = verb in ("wait", "cancel")

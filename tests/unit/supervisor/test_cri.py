@@ -84,12 +84,9 @@ def test_a_backlog_beyond_its_limit_is_skipped_and_noted(tmp_path, monkeypatch):
     monkeypatch.setattr(log_file, "CRI_UNREAD_BYTES", 70)
     (tmp_path / "log").write_bytes(b"".join(b"t stdout F %d\n" % i for i in range(10)))
     said = []
-    log = SimpleNamespace(write=lambda _, data: said.append(data), note=said.append)
+    log = SimpleNamespace(write=lambda _, data: said.append(data), mark_loss=said.append)
     LogFile(tmp_path, log, is_inherited=False).read_rest()
-    assert said == [
-        "output is missing here: it was written faster than it could be logged",
-        b"8\n9\n",
-    ]
+    assert said == ["it was written faster than it could be logged", b"8\n9\n"]
 
 
 def entries(*paths):

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.job_supervisor.log_writer import LogWriter
-from actors.backends.job_supervisor.spool import chunks_behind
+from actors.backends.job_supervisor.spool import chunk_name, chunks_behind
 from actors.backends.logs import job_logs
 from actors.backends.logs.job_log_archive import Archive
 from actors.backends.logs.job_logs import JobLogs
@@ -311,3 +311,23 @@ def test_a_full_log_keeps_its_lines_when_a_bar_is_redrawn_without_pause(tmp_path
     logs.close()
     assert [record.data for record in page.records].count(b"epoch\n") == 10
     assert page.gaps
+
+
+@pytest.mark.parametrize("has_room_again", [True, False])
+def test_an_end_that_a_full_disk_has_lost_is_marked(tmp_path: Path, has_room_again: bool) -> None:
+    directory = tmp_path / "spool" / "j.00000.0001"
+    directory.mkdir(parents=True)
+    writer, logs = LogWriter(str(directory)), JobLogs(tmp_path)
+    writer.feed(STDOUT, b"kept\n", 0)
+    writer.chunks.close()
+    (blocked := directory / chunk_name(1)).mkdir()
+    writer.feed(STDOUT, b"lost\n", 0)
+    if has_room_again:
+        blocked.rmdir()
+    writer.close(0)
+    if not has_room_again:
+        blocked.rmdir()
+    logs.archive(key("j"), 0, writer.chunks.next_seq)
+    page = logs.read(key("j"), stream=STDOUT)
+    assert ([each.data for each in page.records], page.gaps) == ([b"kept\n"], [(1, 2)])
+    logs.close()

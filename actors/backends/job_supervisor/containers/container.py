@@ -67,7 +67,7 @@ from actors.backends.machine.memory_controller import (
     lacks_memory_controller,
 )
 from actors.core.supervisor.launch import Launch
-from actors.core.supervisor.log_record import PROGRESS, STDERR
+from actors.core.supervisor.log_record import MISSING, PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ENGINE_AWAY, ExitReason
 from actors.model.notice import Notice
 from actors.model.used_image import UsedImage
@@ -387,6 +387,10 @@ class Container:
     def note(self, text: str) -> None:
         """Add a sentence of JobD's own."""
         self._tell(self._listener.noted, text)
+
+    def mark_loss(self, cause: str) -> None:
+        """Say that output is missing here."""
+        self._tell(self._listener.noted, f"output is missing here: {cause}", MISSING)
 
     def warn(self, notice: Notice) -> None:
         """Report something on which the user should act."""

@@ -164,6 +164,9 @@ class Log(Protocol):
     def note(self, text: str) -> None:
         """Add a sentence of JobD's own."""
 
+    def mark_loss(self, cause: str) -> None:
+        """Say that output is missing here."""
+
     def warn(self, notice: Notice) -> None:
         """Report something on which the user should act."""
 

@@ -21,7 +21,7 @@ from actors.backends.job_supervisor.pools.trail import Trail, read_trail, write_
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.files.work_port import LEFT_FOLDER
-from actors.core.supervisor.log_record import PROGRESS, STDERR
+from actors.core.supervisor.log_record import MISSING, PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ExitReason
 
 _SPAWNED: Final = Spawned(0, 0, None)
@@ -117,7 +117,7 @@ class Pooled:
     def skipped(self, position: int, text: str) -> None:
         """Mark a gap in the log, which continues at a position."""
         self.attempt.log.end_repetition()
-        self.attempt.log_note(text)
+        self.attempt.log_note(text, MISSING)
         self._position = max(self._position, position)
         self._advance_trail()
 

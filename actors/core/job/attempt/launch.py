@@ -341,6 +341,7 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         detail=exit_.detail,
         cpu_ms=exit_.cpu_ms,
         max_rss_bytes=exit_.max_rss_bytes,
+        log_lines=exit_.log_seq,
         used_image=(exit_.used_image or UsedImage(exit_.image)) if exit_.image else None,
         has_saved=exit_.has_saved,
         ran_ms=ran_ms if spec.placement.pool else None,

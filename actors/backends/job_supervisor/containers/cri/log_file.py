@@ -71,13 +71,13 @@ class LogFile:
         except FileNotFoundError:
             if not self._is_gone:
                 self._is_gone = True
-                self._log.note(f"output is missing here: {self._path} was deleted outside JobD")
+                self._log.mark_loss(f"{self._path} was deleted outside JobD")
             return False
 
     def _read(self, file: int) -> bool:
         size = os.fstat(file).st_size
         if size - self._position > CRI_UNREAD_BYTES:
-            self._log.note("output is missing here: it was written faster than it could be logged")
+            self._log.mark_loss("it was written faster than it could be logged")
             self._position = size - CRI_UNREAD_BYTES // 2
             self._position += os.pread(file, _READ_BYTES, self._position).find(b"\n") + 1
         lines = self._next_lines(file, size)

@@ -231,7 +231,7 @@ class DockerHandle:
                     )
             self._pass_on(self._kept.read(client, follow=follow))
         except HTTPError as error:  # it answers, but not that
-            self._log.note(f"output is missing here: the container engine can't read it: {error}")
+            self._log.mark_loss(f"the container engine can't read it: {error}")
 
     def _pass_on(self, output: Iterable[tuple[int, bytes]]) -> None:
         for stream, data in output:
