@@ -26,6 +26,7 @@ from actors.backends.python import READY
 from actors.backends.python.environments import skipped
 from actors.backends.python.environments.declared import install_with_declared, retry_declared
 from actors.backends.python.environments.interpreters import python_version
+from actors.backends.python.environments.named_variables import record_names
 from actors.backends.python.environments.resolution import (
     WITH_HASHES,
     Request,
@@ -161,6 +162,7 @@ def _complete(path: Path, requirements: list[str]) -> None:
 
 
 def _finish(path: Path) -> None:
+    record_names(path, Path(os.environ["UV_CACHE_DIR"]))
     sync_file_system(path)  # or after a power loss, the marks could be there without the packages
     if not (path / skipped.DEPENDENCIES).exists():
         (path / skipped.SETTLED).touch()

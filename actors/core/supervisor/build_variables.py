@@ -34,6 +34,10 @@ _INCIDENTAL: Final = frozenset(
         *CACHE_FOLDERS,
     )
 )
+# JobD or a pool sets these for each attempt, or they would divert the installer's own Python.
+_OF_ATTEMPT: Final = re.compile(
+    r"(JOBD|CLOUD_RUN|RAY)_\w+|\w+_VISIBLE_DEVICES|PYTHON(PATH|HOME)|VIRTUAL_ENV|PWD|TRACEPARENT"
+)
 _CREDENTIAL: Final = re.compile(r"\w*(TOKEN|PASSWORD|PASSWD|SECRET)|(\w+_)?(KEY|PASS|PAT)")
 
 
@@ -45,6 +49,15 @@ def build_variables(
         name: value
         for name, value in variables.items()
         if name not in secrets and (name in inherited or is_for_compilers(name))
+    }
+
+
+def on_request(variables: Mapping[str, str], secrets: Collection[str]) -> dict[str, str]:
+    """Return the variables that a build gets if its files name them."""
+    return {
+        name: value
+        for name, value in variables.items()
+        if name not in secrets and shapes_builds(name) and not _OF_ATTEMPT.fullmatch(name)
     }
 
 

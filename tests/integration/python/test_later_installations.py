@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -97,6 +98,35 @@ def test_other_compiler_variables_get_another_build_but_the_same_downloads(proje
     del project.variables["CMAKE_ARGS"]
     assert project.in_job()["native"] == "built []"
     assert _unpacked_at(project, "cv") == unpacked
+
+
+def test_a_build_gets_the_variables_that_its_files_name(project):
+    source = project.root / "native-1.0"
+    (source / "CMakeLists.txt").write_text("set(TASTE $ENV{FLAVOR})")
+    shutil.make_archive(
+        f"{project.root}/pypi/native/native-1.0", "gztar", project.root, source.name
+    )
+    assert _with_list(project, "native", {"FLAVOR": "mint"})["native"] == "built ['mint']"
+    assert project.in_job({"FLAVOR": "mint", "EPOCHS": "3"})["native"] == "built ['mint']"
+    assert "Installed" not in project.log
+    assert project.in_job()["native"] == "built []"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("source", ["project", "git"])
+def test_so_does_the_build_of_a_project_or_a_repository(project, tmp_path, source):
+    files = package("app", []) | {"setup.py": "os.environ.get('FLAVOR')"}
+    if source == "git":
+        (repository := tmp_path / "repository").mkdir()
+        for name, text in files.items():
+            (repository / name).write_text(text)
+        git = ("git", "-C", repository, "-c", "user.name=a", "-c", "user.email=a@example.org")
+        for words in ("init -q", "add .", "commit -qm first"):
+            subprocess.run([*git, *words.split()], check=True)
+        files = {"requirements.txt": ""}
+    project.write(files)
+    keys = {"dependencies": [f"app @ git+file://{repository}"]} if source == "git" else {}
+    assert project.in_job({"FLAVOR": "mint"}, **keys)["app"] == "built ['mint']"
 
 
 def test_builds_get_the_variables_of_their_node_but_no_secret(project, tmp_path, monkeypatch):

@@ -97,15 +97,22 @@ class Installations:
                     waiting.attempt.log_note(note)
             then(environment)
 
+        def installed(path: Path) -> None:
+            if (chosen := choose()) is not None and chosen.path != path:
+                self.provide(waiting, needs, data, then)
+            else:
+                start()
+
+        choose = partial(environment_of, needs, folder, f"{__file__} {SUPERVISOR_SCHEMA}")
         try:
-            environment = environment_of(needs, folder, f"{__file__} {SUPERVISOR_SCHEMA}")
+            environment = choose()
             if environment is not None and not environment.use():
                 folder.mkdir(mode=0o700, parents=True, exist_ok=True)
                 if user is not None:
                     os.chown(folder, user.pw_uid, user.pw_gid)
                     for parent in folder.parents[:2]:
                         parent.chmod(PASSABLE)
-                self.run(waiting, environment.installation(), start)
+                self.run(waiting, environment.installation(), partial(installed, environment.path))
                 return
         except (OSError, ValueError) as error:
             self.refuse(waiting, error)

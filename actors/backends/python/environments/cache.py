@@ -2,11 +2,13 @@
 
 The cache consists of buckets, whose names end in a version. `archive` has the unpacked wheels,
 whose files uv links into environments, and `wheels` says where they came from. If an unpacked wheel
-is missing, uv downloads it again.
+is missing, uv downloads it again. `sdists` has each unpacked source in `src`, beside the wheels
+that were built from it, and `git` has the checkouts of repositories.
 """
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -42,6 +44,26 @@ def used_wheels(cache: Path) -> set[Path]:
     installed = {metadata.name for path in environments for metadata in metadata_folders(path)}
     unpacked = cache.glob(f"{_ARCHIVE}*/*/*.dist-info")
     return {metadata.parent for metadata in unpacked if metadata.name in installed}
+
+
+def source_folders(cache: Path, environment: Path) -> Iterator[Path]:
+    """Yield the sources from which packages of an environment were built."""
+    installed = metadata_folders(environment)
+    wheels = tuple(f"{metadata.stem.lower()}-" for metadata in installed)
+    for bucket in cache.glob("sdists-v*"):
+        for folder, inner, _ in os.walk(bucket):
+            if "src" in inner:
+                inner.clear()
+                built = (*Path(folder).glob("*.whl"), *Path(folder).glob("*/*.whl"))
+                if any(wheel.name.lower().startswith(wheels) for wheel in built):
+                    yield Path(folder, "src")
+    for metadata in installed:
+        with suppress(OSError, ValueError, KeyError):  # it isn't from Git
+            origin = json.loads((metadata / "direct_url.json").read_bytes())
+            for checkout in cache.glob(
+                f"git-v*/checkouts/*/{origin['vcs_info']['commit_id'][:7]}*"
+            ):
+                yield checkout / origin.get("subdirectory", "")
 
 
 def trim(cache: Path, *, keeps_builds: bool) -> None:

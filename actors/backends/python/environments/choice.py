@@ -16,6 +16,7 @@ from actors.backends.python.environments.interpreters import (
     python_notices,
     python_version,
 )
+from actors.backends.python.environments.named_variables import named_in, recorded_names
 from actors.backends.python.environments.skipped import SETTLED, skipped_steps
 from actors.backends.python.environments.versions import (
     changed_versions,
@@ -39,7 +40,7 @@ from actors.core.python.variables import (
     REQUIREMENTS,
     WITH_CLIENT,
 )
-from actors.core.supervisor.build_variables import build_variables, shapes_builds
+from actors.core.supervisor.build_variables import build_variables, on_request, shapes_builds
 from actors.model.notice import Notice
 
 THIN: Final = "environment"  # the folder of a command's thin environment, in its attempt's folder
@@ -142,7 +143,7 @@ def environment_of(needs: Needs, folder: Path, installation: str = "") -> Enviro
     """Return a job's environment, or None if this interpreter will do. Raises ValueError.
 
     An environment with links to JobD lasts only as long as that `installation`, which names
-    its path and its release.
+    its path and its release. Ask again after an installation, which may lead to a variant.
     """
     is_own = is_own_version(needs.versions)
     preferred = preferred_versions(needs.variables.get(PROJECT_PYTHON, ""), needs.versions)
@@ -167,12 +168,26 @@ def environment_of(needs: Needs, folder: Path, installation: str = "") -> Enviro
         variables[name] = str(Path(needs.cwd, variables[name]))
     path = folder / _digest(sys.version, owner, packages, settings)
     plain = Environment(path, python, tuple(packages), variables)
-    return _for_project(_with_builds(plain, needs), needs.variables.get(PROJECT_ORIGIN, ""))
+    return _with_job_variables(plain, needs)
 
 
-def _with_builds(plain: Environment, needs: Needs) -> Environment:
-    """Return the environment whose packages are built with a job's variables."""
+def _with_job_variables(plain: Environment, needs: Needs) -> Environment:
+    """Add the variables that compilers read, and then those that the packages' build files name."""
+    project = needs.variables.get(PROJECT_ORIGIN, "")
+    offered = on_request(needs.variables, needs.secrets)
     passed = build_variables(needs.variables, needs.inherited, needs.secrets)
+    local = projects_in(plain.variables.get(LOCAL_PROJECTS, "[]"))
+    named = named_in(Path(needs.cwd, each.path) for each in local if each.is_package)
+    passed |= {name: offered[name] for name in named & offered.keys()}
+    first = _for_project(_with_builds(plain, passed), project)
+    if not (named := (recorded_names(first.path) & offered.keys()) - first.variables.keys()):
+        return first
+    first.use()  # its record must last as long as the variant
+    return _for_project(_with_builds(plain, passed | {n: offered[n] for n in named}), project)
+
+
+def _with_builds(plain: Environment, passed: dict[str, str]) -> Environment:
+    """Return the environment whose packages are built with these variables."""
     variables = passed | plain.variables
     shaping = sorted(filter(shapes_builds, passed.keys() - plain.variables.keys()))
     if not shaping:

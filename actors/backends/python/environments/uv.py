@@ -37,7 +37,8 @@ _REMEDIES: Final = {
     r"--index-strategy": "to search all indexes, set UV_INDEX_STRATEGY=unsafe-best-match",
     r"Distribution not found at": "list the package by its name and version, or as a local folder",
     r"Failed to (download and )?build": (
-        f"{_OTHER_PYTHON} with wheels, or install the tools for building them on the node"
+        f"{_OTHER_PYTHON} with wheels, or install the tools for building them on the node; a "
+        "variable that the build needs belongs in uv's `extra-build-variables`"
     ),
 }
 

@@ -291,12 +291,15 @@ class Attempt:
             inherited=machine_variables(os.environ),
             secrets=self._launch["secrets"],
         )
-        environment = environment_of(needs, folder)
-        if environment is not None and not environment.use():
+        installed = None
+        while (environment := environment_of(needs, folder)) and environment.path != installed:
+            if environment.use():
+                break
             if not find_uv():
                 raise _CannotStart(_NO_UV, "install")
             folder.mkdir(0o700, parents=True, exist_ok=True)
             await self._take(environment.installation())
+            installed = environment.path
         for note in enter(needs, environment):
             line = marked_line(note) if isinstance(note, Notice) else f"jobd: {note}\n".encode()
             await self._wrote(STDERR, line)
