@@ -6,7 +6,6 @@ import re
 from typing import Final
 
 from actors.backends.javascript.engine import ScriptError
-from actors.backends.javascript.module_set import ModuleSet
 
 _EVALUATED: Final = "(<input>:"  # how the engine names the code of `eval` in a stack
 _IMPORTS: Final = "use `import` instead: `import { x } from './x.js'`"
@@ -17,7 +16,6 @@ _ABSENT: Final = {
     "require": _IMPORTS,
     "module": _EXPORTS,
     "exports": _EXPORTS,
-    "process": "this is not Node.js: the job's environment is `ctx.env`",
     "global": "the global object is `globalThis`",
     "window": "this is not a browser: the global object is `globalThis`",
     "document": "this is not a browser",
@@ -34,7 +32,7 @@ _TYPE: Final = "if it is a type, write `export type { … } from`"
 _NOT_DEFINED: Final = re.compile(r"'?(\w+)'? is not defined")
 
 
-def explained(error: ScriptError, modules: ModuleSet) -> ScriptError:
+def explained(error: ScriptError) -> ScriptError:
     """Return an error with the script's own places, and with what to do about a missing name."""
     if (error.name, error.message) == ("", "null"):  # no memory was left for an error
         return ScriptError(
@@ -45,8 +43,6 @@ def explained(error: ScriptError, modules: ModuleSet) -> ScriptError:
     places = "\n".join(line for line in error.stack.splitlines() if _EVALUATED not in line)
     missing = _NOT_DEFINED.fullmatch(error.message)
     remedy = _ABSENT.get(missing[1]) if missing else None
-    if missing and missing[1] == "process" and (hider := modules.hider_of_process()):
-        remedy = f"{hider} tests for `process`, so JobD hides it from the whole job: use `ctx.env`"
     if _NO_EXPORT.fullmatch(error.message):
         remedy = _TYPE
     if _FROM_NPM.fullmatch(error.message):

@@ -10,7 +10,7 @@ from typing import Final
 from actors.backends.javascript.engine import Module, ScriptError
 from actors.backends.javascript.source_map import SourceMap, split_map
 from actors.core.supervisor.module_names import names_of
-from actors.core.text.script_files import COMMENT_OR_LITERAL, WAYS_TO_A_FILE
+from actors.core.text.script_files import WAYS_TO_A_FILE
 from actors.core.typescript import TypeScriptError, Watched, to_javascript, watched
 
 _javascript: Final = lru_cache(maxsize=32)(to_javascript)  # of jobs that a worker runs again
@@ -28,20 +28,12 @@ _USE: Final = re.compile(
 _EXPORT_LIST: Final = re.compile(r"export\s*\{[^{}]*\}")
 _LICENSES: Final = "/*! Bundled license information"  # which esbuild appends to the code
 _BUNDLE_END_CHARS: Final = 4000
-_USES_PROCESS: Final = re.compile(
-    r"process\.(?:env|exit|exitCode|on|once|argv|nextTick|stdout|stderr)\b"
-    r"|\}\s*=\s*process\b(?![.(])"
-)
+_PROCESS: Final = re.compile(r"process\b")  # other code is spared the time to define it
 _ASKS_IF_MAIN: Final = re.compile(r"require\.main\b|module\.parent\b")
 _TESTS_FOR_COMMONJS: Final = re.compile(r"typeof\W+(?:require|module|exports)\b")
 _GUARD_OF_MAIN: Final = re.compile(
     r"""typeof (?:require|module)\s*[!=]==?\s*["']\w+["']\s*&&"""
     r"(?=[^;{]{0,80}?(?:require\.main|module\.parent)\b)"
-)
-_MAY_TEST_FOR_PROCESS: Final = re.compile(r"typeof process|\.process\b")
-_TEST_FOR_PROCESS: Final = re.compile(
-    COMMENT_OR_LITERAL
-    + r"|(?P<test>typeof |\b(?:globalThis|global|window|self)(?: as \w+\))?\??\.)process(?![\w$.])"
 )
 _PLACE: Final = re.compile(r"(?m)^(    at (?:.* \()?)([^\s()]+):(\d{1,9}):(\d{1,9})")  # of a stack
 _PACKAGE: Final = re.compile(r"(?!.*\.(?:m?[jt]s|json)$)[\w@][\w./-]*")
@@ -51,21 +43,6 @@ _API: Final = Module(
     "export default jobd; export const { log, http, jobs, cluster, emit, store, once, broadcast,"
     " streams, register, deregister, events, report } = jobd;",
 )
-
-
-def _tests_process(source: str) -> bool:
-    """Return whether code tests for `process`. A package may do so through any variable."""
-    code, source_map = split_map(source)
-    places = [found.start() for found in _MAY_TEST_FOR_PROCESS.finditer(code)]
-    if places and any(found["test"] for found in _TEST_FOR_PROCESS.finditer(code)):
-        return True
-    if source_map is None:
-        return False
-    origins = (
-        source_map.origin(code.count("\n", 0, at) + 1, at - code.rfind("\n", 0, at))
-        for at in places
-    )
-    return any(origin is None or "node_modules/" in origin for origin in origins)
 
 
 class ModuleSet:
@@ -108,21 +85,12 @@ class ModuleSet:
             "mayStopAllTimers": code.may_stop_all_timers,
             "hasExports": code.has_exports,
             "readsArguments": "process.argv[1]" in own_source,
-            "needsProcess": self._need_process(),
+            "needsProcess": any(map(_PROCESS.search, self._sources.values())),
             "needsModule": asks_if_main and not _TESTS_FOR_COMMONJS.search(source),
             # as in `typeof require !== "undefined" && require.main === module`
             "onlyTestsIfMain": asks_if_main
             and not _TESTS_FOR_COMMONJS.search(_GUARD_OF_MAIN.sub("", source)),
         }
-
-    def _need_process(self) -> bool:
-        """Return whether the code uses Node's `process`, and doesn't test for it to detect Node."""
-        sources = (source for source in self._sources.values() if "process" in source)
-        return any(map(_USES_PROCESS.search, sources)) and self.hider_of_process() is None
-
-    def hider_of_process(self) -> str | None:
-        """Return a module that tests for `process`, and so hides it from the whole job."""
-        return next((name for name, text in self._sources.items() if _tests_process(text)), None)
 
     def load(self, base: str, specifier: str) -> Module:
         """Return what the module `base` imports. Raises ScriptError when that isn't here."""

@@ -167,7 +167,7 @@ class Script:
             failed = Ended("failed", f"the job called process.exit({code})", code=code)
             return failed if code else self._finished(self._output or "")
         if failure is not None:
-            return self._failed(explained(failure, self._modules))
+            return self._failed(explained(failure))
         return self._end_if_idle()
 
     def _end_if_idle(self) -> Ended | None:

@@ -172,7 +172,6 @@ DIFFERENCES = {  # by the example in the reference: the script, and its ends in 
         (0, ""),
         (1, ""),
     ),
-    "typeof process": ("log(typeof process)", (0, "object"), (0, "undefined")),
     "await new Promise(() => {})": (
         "async function main() { await new Promise(() => {}) }\nmain()",
         (0, ""),

@@ -160,39 +160,26 @@ def test_a_script_for_node_reads_its_variables_and_exits(status, how):
     assert how == "done" or result.end.code == 3
 
 
-def test_code_that_tests_for_node_does_not_find_it():
-    code = "const run = () => typeof process === 'undefined' ? 'web' : process.env.HOME"
-    assert ran(code).output == "web"
-
-
 @pytest.mark.parametrize(
-    "other",
+    "read",
     [
-        "class Importer { process(row) {} go() { this.process(1) } }",
-        "const step = { process: 1 }.process",
-        "const topic = 'orders.process', text = `typeof process`",
-        "// typeof process",
-        "/* globalThis.process */",
-        "typeof processed; typeof process.env.A; globalThis.process.env.A",
+        "typeof process === 'undefined' ? 'default' : process.env.A",
+        "globalThis.process?.env.A",
+        "(({ env }) => env.A)(process)",
+        "((root) => root['process']?.env.A)(globalThis)",
+        "process.versions.node ?? process.version + process.env.A",
     ],
 )
-def test_only_a_test_for_process_hides_it(other):
-    assert ran(f"{other}\nconsole.log(process.env.A)", env={"A": "a"}).log == "a\n"
+def test_code_finds_process_however_it_asks(read):
+    assert ran(f"const run = () => {read}", env={"A": "a"}).output == "a"
 
 
-def test_a_script_can_destructure_process():
-    assert ran("const { env } = process; console.log(env.A)", env={"A": "a"}).log == "a\n"
+def test_another_module_that_tests_for_process_does_not_hide_it():
+    modules = {"host.ts": "export const isNode = typeof process === 'object'"}
+    code = "import './host.ts'; console.log(process.env.A)"
+    assert ran(code, modules, env={"A": "a"}).log == "a\n"
 
 
-@pytest.mark.parametrize(
-    "test",
-    [
-        "typeof process",
-        "globalThis.process?.env",
-        "!!(globalThis as any).process",
-        "const quote = /[/']/, isNode = typeof process === 'object'",
-    ],
-)
-def test_the_error_names_the_module_that_hides_process(test):
-    error = ran("import './host.ts'; process.env.A", {"host.ts": test}).end.error
-    assert "process is not defined; host.ts tests for `process`" in error
+@pytest.mark.parametrize("own", ["function process() { return 1 }", "const process = () => 1"])
+def test_a_script_may_have_its_own_process(own):
+    assert ran(f"{own}\nconst run = () => process()").output == 1

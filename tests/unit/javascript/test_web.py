@@ -214,7 +214,7 @@ def test_parts_of_a_url() -> None:
 )
 def test_absent_names_say_so(code: str, error: str) -> None:
     assert ran(code).end.error.startswith(f"ReferenceError: {error}")
-    assert value("[typeof Temporal, typeof process]") == ["undefined"] * 2
+    assert value("typeof Temporal") == "undefined"
 
 
 def test_fetch() -> None:

@@ -47,6 +47,8 @@
   const process = {
     env: { ...host.env },
     argv: ["jobd", host.code.path],
+    version: "", // packages read these two to tell whether this is Node.js
+    versions: {},
     stdout: stream(1),
     stderr: stream(2),
     on,

@@ -1,4 +1,8 @@
-"""Compare the Python in which code works on its sender's machine with the job's Python."""
+"""Compare the Python in which code works on its sender's machine with the job's Python.
+
+The sender's version is only a preference, as it is for uv on a second machine. The versions that a
+job or its project declares are enforced, and a node without downloads must still run other jobs.
+"""
 
 from __future__ import annotations
 
