@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -18,16 +19,18 @@ from jobd.notices import report_about
 
 _FIRST_PAUSE_S: Final = 0.02
 _LONGEST_PAUSE_S: Final = 1.0
+_QUIET_S: Final = 10.0  # functions with other settings have checks of their own
 
 
 def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], None]) -> bool:
     """Wait for a deploy, and return whether its version is current. Raises JobFailed, Conflict."""
-    deploy, job, pause_s = begun, None, _FIRST_PAUSE_S
+    deploy, job, pause_s, said_s = begun, None, _FIRST_PAUSE_S, -math.inf
     try:
         while deploy.state in ("checking", "storing"):
-            if deploy.job not in (None, job):
-                job = deploy.job
-                say(f"installing and importing the code in job {job}")
+            if deploy.job not in (None, job) and time.monotonic() - said_s > _QUIET_S:
+                step = "checking more functions" if job else "installing and importing the code"
+                job, said_s = deploy.job, time.monotonic()
+                say(f"{step} in job {job}")
             time.sleep(pause_s := min(pause_s * 1.2, _LONGEST_PAUSE_S))
             deploy = _latest(client, app, begun)
     except KeyboardInterrupt:
@@ -38,7 +41,7 @@ def follow(client: Client, app: str, begun: DeployView, say: Callable[[str], Non
     for notice in notices_of(deploy):
         report_about(app, notice)
     for runs_on in deploy.runs_on:
-        say(runs_on.message)
+        say(runs_on.message.removeprefix(f"{app} "))  # every line begins with the app's name
     if deploy.state == "waiting" and deploy.problem:
         notice = Notice(
             "no_fitting_node",

@@ -90,6 +90,7 @@ def test_python(environment, tmp_path, name):
             command, cwd=tmp_path, env=environment, capture_output=True, text=True
         )
         assert ended.returncode == 0, ended.stderr
+        assert not re.search(r"(?m)^(\S+): \1 runs", ended.stderr)
         return ended.stderr
 
     check_advice(save)

@@ -12,7 +12,8 @@ from actors.errors import InvalidInput
 def number_of(value: Any) -> bool | int | float:
     """Return one of NumPy's scalars as a plain number. Raises TypeError for any other value."""
     if not is_scalar(value):
-        raise TypeError(f"the type {type(value).__name__} is not JSON")
+        advice = f"; {own}" if (own := _own_advice(value)) else ""
+        raise TypeError(f"the type {type(value).__name__} is not JSON{advice}")
     number: bool | int | float = float(value) if value.dtype.kind == "f" else value.item()
     return number
 
@@ -36,6 +37,11 @@ _ADVICE: Final = {
     "generator": "convert it to a list",
     "datetime": "convert it with isoformat()",
     "date": "convert it with isoformat()",
+}
+_OWN_ADVICE: Final = {
+    "Call": "pass `call.result()`",
+    "Ref": "pass `actors.get(ref)`, or use `@actors.remote` on the function, which takes refs",
+    "ActorHandle": "use `@actors.remote` on the function, which takes handles",
 }
 
 
@@ -81,7 +87,13 @@ def _problem(value: Any) -> str:
     if is_scalar(value):
         return _problem(number_of(value))
     kind = type(value).__name__
-    if hasattr(value, "tolist"):
-        return f" has the type {kind}, which is not JSON; convert it with tolist()"
     advice = _ADVICE.get(kind, "use dicts and lists, or name its type in the function's annotation")
-    return f" has the type {kind}, which is not JSON; {advice}"
+    if hasattr(type(value), "tolist"):
+        advice = "convert it with tolist()"
+    return f" has the type {kind}, which is not JSON; {_own_advice(value) or advice}"
+
+
+def _own_advice(value: Any) -> str:
+    """Return the advice for one of JobD's own objects, for which no annotation helps, or ""."""
+    own = (cls for cls in type(value).__mro__ if cls.__module__.startswith(("actors", "jobd")))
+    return next((_OWN_ADVICE[cls.__name__] for cls in own if cls.__name__ in _OWN_ADVICE), "")

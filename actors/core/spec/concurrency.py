@@ -24,7 +24,7 @@ _FIELDS: Final = {
         "queue",
     ),
 }
-_ENTRY: Final = record(_FIELDS, dict, ("key", "max"))
+_ENTRY: Final = record(_FIELDS, dict, ("key", "max"), {"limit": "the limit is called `max`"})
 
 
 def _read_limit(value: Any, path: Path, problems: Problems) -> Any:

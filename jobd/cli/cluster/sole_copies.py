@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from typing import Any, Final
 
+from actors.core.text.amounts import count
 from actors.core.text.sizes import size_text
 from jobd.cli.base.output import note
 from jobd.cli.base.session import Session
@@ -63,12 +64,12 @@ def note_moved(found: Any) -> None:
 
 
 def note_stranded(name: str, found: Any) -> None:
-    """Print the command that moves each job that only a node can run."""
-    if stranded := found["stranded"]:
-        lines = (f"  jobctl job update {job} --node {to or 'NODE'}" for job, to in stranded.items())
-        note(
-            f"Some jobs can run only on node {name}. To move them to a node (or a --pool):", *lines
-        )
+    """Print the command that moves each job that only a node can run, if another node fits it."""
+    stranded = found["stranded"]
+    if lines := [f"  jobctl job update {job} --node {to}" for job, to in stranded.items() if to]:
+        note(f"Some jobs can run only on node {name}. To move them:", *lines)
+    if unfit := len(stranded) - len(lines):
+        note(f"No other node fits {count(unfit, 'job')} of node {name}.")
 
 
 def _step(item: dict[str, Any]) -> str:

@@ -73,7 +73,8 @@ def index(): return embed.submit().result()
 def unused():
     import nowhere
 """
-    (warning,) = re.findall("warning: .*", depot.deploy(source))
+    (warning,) = re.findall("warning: .*", said := depot.deploy(source))
+    assert said.count("installing and importing") == 1
     assert "nowhere" in warning and "only_for_embed" not in warning
     direct = source.replace("embed.submit().result()", "embed()")
     assert "index needs only_for_embed" in depot.deploy(direct, code=1)

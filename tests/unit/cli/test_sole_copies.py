@@ -54,3 +54,11 @@ def test_an_evacuation_says_that_it_waits_for_a_node_that_has_died(monkeypatch, 
     sole_copies.await_transfers(SimpleNamespace(client=client), "w1")
     first, silence, last = capfd.readouterr().err.splitlines()
     assert first == last == "copying the model" and "doesn't respond" in silence
+
+
+def test_a_drain_advises_a_move_only_to_a_node_that_fits(capfd):
+    sole_copies.note_stranded("pc", {"stranded": {"gpu1": "", "mail": "cloud", "gpu2": ""}})
+    assert capfd.readouterr().err.splitlines()[1:] == [
+        "  jobctl job update mail --node cloud",
+        "No other node fits 2 jobs of node pc.",
+    ]

@@ -266,3 +266,14 @@ def test_a_durable_function_replays_its_calls_with_keys():
     bank.ship.side_effect = [OSError, None]
     notify.submit().result()
     assert (bank.send.call_count, bank.note.call_count) == (1, 1)
+
+
+@jobd.job
+def untyped(thing=None):
+    return thing
+
+
+@pytest.mark.parametrize("function", [untyped, end_of])
+def test_a_call_as_an_argument_gets_advice_that_works(function):
+    with pytest.raises(jobd.NotJson, match=r"pass `call\.result\(\)`"):
+        function.submit(untyped.submit())

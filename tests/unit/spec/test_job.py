@@ -323,6 +323,10 @@ def test_the_search_ends_after_many_problems() -> None:
     assert found[-1] == f"$ validation stopped after {SPEC_PROBLEMS} problems"
 
 
+def test_a_limit_of_concurrency_is_pointed_to_max() -> None:
+    assert "is called `max`" in problems(concurrency={"key": "api", "limit": 1})[0]
+
+
 def test_keys_are_filled_with_data_of_the_input() -> None:
     spec = job(
         input={"user": {"id": 7}, "tags": ["a", True], "odd": "${input.user.id}"},
