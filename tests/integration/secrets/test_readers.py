@@ -93,6 +93,26 @@ def test_the_files_of_a_job_with_secrets_are_withheld_from_a_reader(node):
     assert reader.call("GET", f"/jobs/{small}/outcome")["result"] == 7
 
 
+@pytest.mark.parametrize("has_secret", [False, True])
+def test_later_steps_are_withheld_only_after_a_large_output_of_a_job_with_secrets(node, has_secret):
+    secret = {"environment": {"TOKEN": {"secret": "db"}}}
+    dump = {"type": "command", "shell": LARGE} | (secret if has_secret else {})
+    later = {"type": "command", "shell": 'echo 7 | tee a >"$JOBD_OUTPUT"', "needs": ["dump"]}
+    steps = {"dump": {"pipeline": "dump"}, "kept": later | {"artifacts": ["a"]}}
+    steps["own"] = later | secret
+    for name, jobs in {"dump": {"dump": dump}, "later": steps}.items():
+        node.call("PUT", f"/pipelines/{name}", {"name": name, "jobs": jobs})
+    run_id = node.call("POST", "/pipelines/later/trigger", {})["run_id"]
+    assert node.call("GET", f"/runs/{run_id}?wait=50s")["state"] == "succeeded"
+    ids = {job["step"]: job["id"] for job in node.call("GET", f"/jobs?run={run_id}")["items"]}
+    paths = [f"/jobs/{ids['kept']}/{each}" for each in ("source", "archive", "output")]
+    paths.append(f"/jobs/{ids['own']}/output")
+    for client, is_refused in ((with_scopes(node, "read"), has_secret), (node, False)):
+        assert {fetch(client, path)[0] for path in paths} == {403 if is_refused else 200}
+        (row,) = client.call("GET", f"/jobs/compare?job={ids['kept']}")["items"]
+        assert bool(row["results"]) != is_refused
+
+
 def leaks(client: NodeProcess, ids: list[str], *canaries: str) -> set[str]:
     """Return the operations that show a canary for some work, or in a list."""
     found = set()

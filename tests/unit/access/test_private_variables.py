@@ -195,6 +195,17 @@ def test_a_reader_sees_the_names_and_a_submitter_the_values(coop, operation, nam
     assert CANARY in coop.answer(operation, {"name": name}, "run")
 
 
+@pytest.mark.parametrize("trigger", ["", "trigger: manual\n"])
+@pytest.mark.parametrize(("scope", "more"), [("read", ""), ("run", "environment: {A: b}\n")])
+def test_a_spec_is_shown_as_written_unless_it_has_values_to_hide(coop, trigger, scope, more):
+    text = f"# My comment\nname: noted\ntype: command\ncmd: 'true'\n{trigger}{more}"
+    made = json.loads(coop.answer("submit_job", {}, "admin", body=text.encode()))
+    operation = "get_trigger_source" if trigger else "get_job_source"
+    params = {"name": "noted"} if trigger else {"id": made["id"]}
+    query = [("with_trigger", "true")] if trigger else []
+    assert json.loads(coop.answer(operation, params, scope, query))["source"] == text
+
+
 def test_an_input_with_the_key_environment_is_no_variable(coop):
     data = {"environment": {"name": "staging"}}
     job_id = coop.call("POST", "/jobs", JOB | {"name": "deploy", "input": data})["id"]

@@ -8,8 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from actors.errors import InvalidInput
 from jobd.client import Client
 from jobd.files.answers import Unanswered
+from jobd.files.doubtful_files import InDoubt
 from jobd.files.sources import prepare, with_sets
 from tests.unit.files.local_files import landed, write
 from tests.unit.files.repositories import commit, needs_git, repository
@@ -99,6 +101,50 @@ def test_ignoring_a_likely_name_in_git_is_no_answer_where_git_does_not_decide(to
         way(top)
     answer(refused.value, 0)
     assert path in way(top)
+
+
+@WAYS
+def test_packages_folders_and_links_may_have_such_names(top, way):
+    paths = {"lib/site-packages/a/token.json", "prod.env/settings.py"}
+    write(top, dict.fromkeys(paths, "1"))
+    (top / "creds.json").symlink_to("Dockerfile")
+    assert set(way(top)) == {*paths, "Dockerfile"}
+
+
+@pytest.mark.parametrize(
+    ("ignored", "line"), [("secrets/", "/secrets/"), ("", "/secrets/db_password.txt")]
+)
+def test_a_folder_is_in_doubt_as_a_whole_if_git_ignores_it(top, ignored, line):
+    write(top, {".gitignore": ignored, "secrets/db_password.txt": "1"})
+    with pytest.raises(Unanswered) as refused:
+        built(top)
+    assert re.findall("`(.+?)`", refused.value.lines[1])[:-1] == [line]
+
+
+def test_naming_a_folder_answers_only_for_that_folder(top):
+    write(top, {"a/secrets/db_password.txt": "1", "a/.ssh/creds.json": "1", "b/notes": "1"})
+    with pytest.raises(Unanswered, match="db_password"):
+        landed({"files": ["a", {"source": "b", "target": "a/secrets"}]}, top)
+    assert len(set(landed({"files": ["a", "a/secrets", "a/.ssh"]}, top))) == 2
+
+
+@pytest.mark.parametrize("name", ["prod.env", "a.pem"])
+def test_a_pattern_for_their_suffix_sends_credentials(top, name):
+    write(top, {name: "1", ".jobdignore": f"!*{Path(name).suffix}"})
+    assert name in sent(top)
+
+
+@pytest.mark.parametrize(("count", "prompts"), [(4, 4), (5, 1)])
+def test_many_files_get_one_prompt(top, count, prompts):
+    names, asked = [f"{n}_token.json" for n in range(count)], []
+    InDoubt(top, names).settle(asked.append)
+    assert len(asked) == prompts
+    assert (top / ".jobdignore").read_text().splitlines() == [f"/{name}" for name in names]
+
+
+def test_an_answer_that_cannot_be_saved_is_an_error(top):
+    with pytest.raises(InvalidInput, match="can't be saved"):
+        InDoubt(top / "gone", ["creds.json"]).settle(bool)
 
 
 def test_a_file_that_you_name_is_sent(top):

@@ -6,6 +6,7 @@ import asyncio
 import os
 import socket
 import socketserver
+import ssl
 import threading
 from contextlib import suppress
 
@@ -20,6 +21,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.tunnels import open_tunnel
 from jobd.discovery.choice import Given, discover
 from jobd.transport import http_connection
+from jobd.transport.failures import not_connected
 from tests.support.jobctl import InProcess
 
 TOKEN, ID = "jobd_canary", "0" * 26
@@ -111,6 +113,35 @@ def test_the_same_holds_for_an_option_a_context_and_signing_in(far, capfdbinary)
     assert "doesn't speak TLS" in jobctl("status", code=69).err
     assert "doesn't speak TLS" in jobctl("login", "--sso", far.place, code=69).err
     assert not any(TOKEN.encode() in request for request, _ in far.heard)
+
+
+def test_signing_in_refuses_plain_http(far, capfdbinary):
+    for urls in (f"http://{far.place}", f"https://{far.place},http://{far.place}"):
+        assert "https:// address" in InProcess(capfdbinary)("login", "--sso", urls, code=64).err
+    assert not far.heard
+
+
+@pytest.mark.parametrize(("ca", "is_invite"), [("pinned", False), ("", True)])
+def test_plain_http_is_no_remedy_for_an_address_that_the_cluster_has_given(ca, is_invite):
+    error = ssl.SSLError()
+    error.reason = "WRONG_VERSION_NUMBER"
+    assert "http://" not in not_connected(f"https://{HOST}", error, ca, is_invite=is_invite).remedy
+
+
+@pytest.mark.parametrize(
+    ("scheme", "token", "there", "is_warned"),
+    [
+        ("http", TOKEN, "192.0.2.2", True),
+        ("https", TOKEN, "192.0.2.2", False),
+        ("http", "", "192.0.2.2", False),
+        ("http", TOKEN, "192.0.2.1", False),
+        ("http", TOKEN, "127.0.0.1", False),
+    ],
+)
+def test_only_a_plain_token_that_leaves_the_machine_gets_a_warning(scheme, token, there, is_warned):
+    warned = []
+    http_connection.check_path(f"{scheme}://{HOST}", token, ("192.0.2.1", there), warned.append)
+    assert bool(warned) == is_warned
 
 
 def test_a_job_does_not_wait_for_a_node_to_learn_tls(far, monkeypatch):

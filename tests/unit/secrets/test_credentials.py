@@ -22,6 +22,7 @@ RANDOM = "q7Zr4Lm9Xw2Kd8Tb5Nc1Vy6Hs3Pf0GjA"
         "APIKEY=abcdefghijkl",
         "SECRET_KEY_BASE=abcdefghijkl",
         "AWS_SECRET_ACCESS_KEY=/JalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
+        "JOBD_TOKEN=correct-horse",
         f"STRIPE_KEY=live_{RANDOM}",
         f"ANYTHING=hf_{RANDOM}",
         "DATABASE_URL=postgres://me:hush@db/shop",
@@ -48,6 +49,7 @@ def test_a_credential_is_found(variable):
         "PRIVATE_KEY=~/.ssh/id_ed25519",
         "CLIENT_SECRET=config/client_secret.json",
         "GOOGLE_APPLICATION_CREDENTIALS=/etc/keys/shop.json",
+        f"SSH_KEY=/run/keys/{RANDOM}",
         "MODEL=meta-llama/Llama-3.1-8B-Instruct",
         "MODEL_KEY=Qwen2.5-Coder-32B-Instruct",
         "TOKENIZER=bert-base-uncased",
@@ -86,3 +88,9 @@ def test_only_the_credentials_in_a_key_file_are_masked_by_themselves():
     file = json.dumps({"installed": [public | private]})
     assert keys_in_json(file) == set(private.values())
     assert masked("<correct-horse>", [file]) == "<***>"
+
+
+def test_a_secret_that_only_begins_like_json_is_masked_as_a_whole():
+    secret = f'{{"a": {{"other": "{RANDOM}"}}, and more'
+    assert keys_in_json(secret) == set()
+    assert masked(f"<{secret}>", [secret]) == "<***>"
