@@ -58,19 +58,20 @@ if TYPE_CHECKING:
         NotFound,
         TaskError,
     )
-    from actors.runtime.remote.actor_class import ActorClass, remote
-    from actors.runtime.remote.handle import ActorHandle
-    from actors.runtime.remote.method import method
-    from actors.runtime.remote.pool import ActorPool
-    from actors.runtime.remote.ref import Ref
-    from actors.runtime.remote.results import Results
-    from actors.runtime.remote.verbs import (
+    from actors.user.actor_class import ActorClass, remote
+    from actors.user.handle import ActorHandle
+    from actors.user.method import method
+    from actors.user.pool import ActorPool
+    from actors.user.ref import Ref
+    from actors.user.results import Results
+    from actors.user.verbs import (
         cancel,
         connect,
         disconnect,
         get,
         get_actor,
         kill,
+        put,
         wait,
     )
 
@@ -96,26 +97,28 @@ __all__ = [
     "get_actor",
     "kill",
     "method",
+    "put",
     "remote",
     "wait",
 ]
 
 _ERRORS: Final = "actors.errors"
-_VERBS: Final = "actors.runtime.remote.verbs"
+_VERBS: Final = "actors.user.verbs"
 _PLACES: Final = {
-    "ActorClass": "actors.runtime.remote.actor_class",
-    "ActorHandle": "actors.runtime.remote.handle",
-    "ActorPool": "actors.runtime.remote.pool",
-    "Ref": "actors.runtime.remote.ref",
-    "Results": "actors.runtime.remote.results",
+    "ActorClass": "actors.user.actor_class",
+    "ActorHandle": "actors.user.handle",
+    "ActorPool": "actors.user.pool",
+    "Ref": "actors.user.ref",
+    "Results": "actors.user.results",
     "cancel": _VERBS,
     "connect": _VERBS,
     "disconnect": _VERBS,
     "get": _VERBS,
     "get_actor": _VERBS,
     "kill": _VERBS,
-    "method": "actors.runtime.remote.method",
-    "remote": "actors.runtime.remote.actor_class",
+    "method": "actors.user.method",
+    "put": _VERBS,
+    "remote": "actors.user.actor_class",
     "wait": _VERBS,
 }
 

@@ -61,6 +61,12 @@ BLOB_FROM_BYTES: Final = 64 * 1024
 BLOB_BYTES: Final = 8 * 1024 * 1024
 # Large byte strings in one message. More are rejected with TooLarge.
 BLOBS_PER_MESSAGE: Final = 16
+# The arguments of a call to your actor, or its result. A larger value is rejected with TooLarge.
+ACTOR_VALUE_BYTES: Final = 1024 * 1024 * 1024 + 64 * 1024
+# The arguments of a process's unfinished calls to actors. Beyond that, `.remote()` waits.
+ACTOR_QUEUE_BYTES: Final = 256 * 1024 * 1024
+# How long an actor that is a job outlives its connection to its owner, unless it is detached.
+ACTOR_OWNER_AWAY_S: Final = 120
 # Actors that another process may watch. A further watch is rejected with Busy.
 WATCHES_PER_PEER: Final = 10_000
 # Open streams to another process. Further streams fail with Busy.

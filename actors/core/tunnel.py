@@ -38,7 +38,14 @@ class Shell(msgspec.Struct, frozen=True, tag=True):
     terminal: Terminal | None
 
 
-Target: TypeAlias = Port | ServerPort | Shell
+class ActorDoor(msgspec.Struct, frozen=True, tag=True):
+    """The actor that a job hosts. The client's node vouches for the caller's token and scopes."""
+
+    token_id: str
+    scopes: tuple[str, ...]
+
+
+Target: TypeAlias = Port | ServerPort | Shell | ActorDoor
 
 
 class Place(msgspec.Struct, frozen=True):

@@ -1,4 +1,4 @@
-"""The labels by which JobD relates a job to its sweep, and a printed spec to its job."""
+"""The labels by which JobD relates a job to its sweep or actor, and a printed spec to its job."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ SWEEP: Final = "sweep"
 SWEPT: Final = "sweep."  # followed by the name of a value
 # Identifies a sweep if the label `sweep` is the user's own, or if a copy has no swept value left.
 SWEEP_ID: Final = "jobd.sweep"
+ACTOR: Final = "jobd.actor"  # the job is an actor, with this name or with "-"
+ACTOR_NAMESPACE: Final = "jobd.namespace"
 COPY_OF: Final = "jobd.copy_of"  # only printed specs have it, and no stored record does
 
 

@@ -23,19 +23,19 @@ from actors.values.value_files import ValueFiles
 
 _STORED: Final = re.compile(r"[0-9a-f]{64}/[^/\\]+")
 _SUFFIXES: Final = {"array": "npy", "json": "json"}
+_RECEIVED: Final = ValueFiles()
+_WITHOUT_DATA: Final = ("NaT", "NA", "timestamp")
 _INSTALL: Final = "install it for the caller, and add it to the job's dependencies"
 
 
 def write_value(kind: str, value: Any, name: str, files: ValueFiles | None) -> dict[str, Any]:
     """Return the tag of a value, whose data goes to `files` if it is large. Raises NotJson."""
     try:
-        if kind in ("NaT", "NA"):
-            return {TAG: kind}
-        if kind == "timestamp":
-            return {TAG: kind, **write_timestamp(value)}
+        if kind in _WITHOUT_DATA:
+            return write_data(kind, value, io.BytesIO())
         if files is not None and _size(value) > limits.INLINE_VALUE_BYTES and _is_writable(files):
             return _stored(kind, value, files)
-        tag = {TAG: kind, **_write(kind, value, data := io.BytesIO())}
+        tag = write_data(kind, value, data := io.BytesIO())
         return tag | {"base64": base64.b64encode(data.getvalue()).decode()}
     except ImportError as error:
         raise NotJson(f"{name} needs the package {error.name}; {_INSTALL}") from None
@@ -63,7 +63,7 @@ def _stored(kind: str, value: Any, files: ValueFiles) -> dict[str, Any]:
     draft = files.folder() / "draft"
     try:
         with draft.open("w+b") as stream:
-            tag = {TAG: kind, **_write(kind, value, stream)}
+            tag = write_data(kind, value, stream)
         with draft.open("rb") as written:
             hashed = hashlib.sha256()  # Ray may run Python 3.10, which has no `file_digest`
             while piece := written.read(1 << 20):
@@ -80,8 +80,14 @@ def _stored(kind: str, value: Any, files: ValueFiles) -> dict[str, Any]:
     return tag | {FILE: stored}
 
 
+def write_data(kind: str, value: Any, stream: IO[bytes]) -> dict[str, Any]:
+    """Write a value's data, and return its tag. Raises ImportError, OSError, ValueError."""
+    return {TAG: kind, **_write(kind, value, stream)}
+
+
 def _write(kind: str, value: Any, stream: IO[bytes]) -> dict[str, Any]:
-    """Write a value's data, and return the other keys of its tag."""
+    if kind in _WITHOUT_DATA:
+        return write_timestamp(value) if kind == "timestamp" else {}
     if kind in ("frame", "series"):
         return write_frame(value, stream)
     if kind == "file":
@@ -102,21 +108,19 @@ def _write(kind: str, value: Any, stream: IO[bytes]) -> dict[str, Any]:
 def read_value(tag: dict[str, Any], name: str, files: ValueFiles) -> Any:
     """Return the value of a tag, which anyone may have written. Raises NotJson."""
     try:
-        match kind := tag[TAG]:
+        match tag[TAG]:
             case "float":
                 return float(tag["text"])
             case "dict":
                 return dict(tag["items"])
-            case "NaT" | "NA":
-                return getattr(import_module("pandas"), kind)
-            case "timestamp":
-                return read_timestamp(tag)
+            case "NaT" | "NA" | "timestamp":
+                return read_data(tag, io.BytesIO())
             case "file":
                 return _file(tag, files)
         if FILE not in tag:
-            return _read(tag, io.BytesIO(base64.b64decode(tag["base64"])))
+            return read_data(tag, io.BytesIO(base64.b64decode(tag["base64"])))
         with _path(tag, files).open("rb") as stream:
-            return _read(tag, stream)
+            return read_data(tag, stream)
     except JobdError:  # of the download
         raise
     except ImportError as error:
@@ -136,20 +140,37 @@ def _path(tag: dict[str, Any], files: ValueFiles) -> Path:
 
 def _file(tag: dict[str, Any], files: ValueFiles) -> File:
     """Return a file of its own, because the receiver may change or move it."""
-    if FILE not in tag or (path := _path(tag, files)) in files.lent:
-        path = Path(tempfile.mkdtemp(dir=files.folder()), Path(tag["name"]).name)
-        if FILE in tag:
-            shutil.copyfile(_path(tag, files), path)
-        else:
-            path.write_bytes(base64.b64decode(tag["base64"]))
+    if FILE not in tag:
+        return _new_file(tag, files, io.BytesIO(base64.b64decode(tag["base64"])))
+    if (path := _path(tag, files)) in files.lent:
+        with path.open("rb") as stream:
+            return _new_file(tag, files, stream)
+    return _lent(tag, files, path)
+
+
+def _new_file(tag: dict[str, Any], files: ValueFiles, stream: IO[bytes]) -> File:
+    path = Path(tempfile.mkdtemp(dir=files.folder()), Path(tag["name"]).name)
+    with path.open("wb") as copy:
+        shutil.copyfileobj(stream, copy)
+    return _lent(tag, files, path)
+
+
+def _lent(tag: dict[str, Any], files: ValueFiles, path: Path) -> File:
     if tag.get("executable"):
         path.chmod(0o755)
     files.lent.add(path)
     return File(path)
 
 
-def _read(tag: dict[str, Any], stream: IO[bytes]) -> Any:
+def read_data(tag: dict[str, Any], stream: IO[bytes]) -> Any:
+    """Return the value of a tag and its data. A file lasts until this process exits."""
     match tag[TAG]:
+        case "NaT" | "NA":
+            return getattr(import_module("pandas"), tag[TAG])
+        case "timestamp":
+            return read_timestamp(tag)
+        case "file":
+            return _new_file(tag, _RECEIVED, stream)
         case "bytes":
             return stream.read()
         case "bytearray":

@@ -143,14 +143,14 @@ class AsyncClient(Api[Awaited]):
         connection, so an existing one is kept. Raises ActorUnavailable, Unauthenticated, Forbidden,
         Conflict.
         """
-        await requests.run(connect_actors, self._nodes.cluster_port, self.token)
+        await requests.run(connect_actors, self)
 
     async def get_actor(self, name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
         """Return a handle to a named user actor on any node. Raises NotFound.
 
         Calls use the process's own connection, which is opened on first use.
         """
-        return await requests.run(find_actor, self._nodes.cluster_port, self.token, name, namespace)
+        return await requests.run(find_actor, self, name, namespace)
 
     async def close(self) -> None:
         """Part with the nodes; what still waits fails."""

@@ -116,18 +116,18 @@ class Client(Api[Blocking]):
     def connect_actors(self) -> None:
         """Call `actors.connect` with this client's address and token.
 
-        Other processes can then find this process's named actors. A process has only one such
-        connection, so an existing one is kept. Raises ActorUnavailable, Unauthenticated, Forbidden,
-        Conflict.
+        Other processes can then find this process's named actors, and its jobs go to this cluster.
+        A process has only one such connection, so an existing one is kept. Raises ActorUnavailable,
+        Unauthenticated, Forbidden, Conflict.
         """
-        connect_actors(self._runner.nodes.cluster_port, self.token)
+        connect_actors(self)
 
     def get_actor(self, name: str, *, namespace: str = NAMESPACE) -> ActorHandle:
         """Return a handle to a named user actor on any node. Raises NotFound.
 
         Calls use the process's own connection, which is opened on first use.
         """
-        return find_actor(self._runner.nodes.cluster_port, self.token, name, namespace)
+        return find_actor(self, name, namespace)
 
     def close(self) -> None:
         """Close the connections."""

@@ -141,6 +141,7 @@ class Ops:
     get_job_metrics = Endpoint("GET /jobs/{id}/metrics", "read")
     get_usage = Endpoint("GET /jobs/{id}/usage", "read")
     forward_port = Endpoint("GET /jobs/{id}/ports/{port}", "safe")
+    forward_actor = Endpoint("GET /jobs/{id}/actor", "safe")
     exec_in_job = Endpoint("GET /jobs/{id}/exec", "safe")
     record_call = Endpoint("POST /jobs/{id}/calls", "safe")
     list_calls = Endpoint("GET /jobs/{id}/calls", "read")

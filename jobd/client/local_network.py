@@ -39,7 +39,7 @@ _BULK: Final = (
     *("offer_chunks", "push_chunks", "read_dataset_chunks"),
     *("read_job_chunks", "get_job_file", "get_job_archive", "get_artifact"),
     *("read_folder_chunks", "get_folder_archive", "get_live_file"),
-    *("forward_port", "forward_server", "exec_in_job"),
+    *("forward_actor", "forward_port", "forward_server", "exec_in_job"),
 )
 
 

@@ -85,7 +85,7 @@ class NodeActor(Verbs[C]):
 
         The calls of one proxy run in order, but `wait` doesn't hold up later calls.
         """
-        from actors.runtime.remote.proxy import proxy_of
+        from actors.user.proxy import proxy_of
 
         blocking = copy(self)
         blocking._client = SimpleNamespace(_is_awaited=False, run=self._client._runner.run)

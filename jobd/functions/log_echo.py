@@ -19,7 +19,7 @@ class LogEcho:
 
     def __init__(self, client: Client, job_id: str) -> None:
         self._client, self._job_id = client, job_id
-        self._thread = threading.Thread(target=self._print, name="jobd-logs", daemon=True)
+        self._thread = threading.Thread(target=self.print_log, name="jobd-logs", daemon=True)
         self._records = 0
         self._is_stopped = False
 
@@ -39,7 +39,8 @@ class LogEcho:
         if self._thread.is_alive():
             self._warn(f"the end of the log of job {self._job_id} didn't arrive")
 
-    def _print(self) -> None:
+    def print_log(self) -> None:
+        """Print the log in this thread, until the job or the `with` block ends."""
         try:
             for record in self._client.logs(self._job_id, follow=True, attempt=1):
                 if self._is_stopped:

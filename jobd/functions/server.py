@@ -60,7 +60,7 @@ class Server:
         stays. Raises TypeError, ServerUnavailable, and the errors of `Client.submit`.
         """
         loading.stop()
-        _add_caller_packages()
+        add_caller_packages()
         from jobd.functions.deployment import deploy
         from jobd.functions.remote import RemoteServer
 
@@ -111,7 +111,7 @@ def get_server(wanted: str | type, /, name: str = "") -> Any:
 
     With only a name, arguments and results are plain JSON. With the class, they are converted.
     """
-    _add_caller_packages()
+    add_caller_packages()
     from jobd.functions.remote import RemoteServer
 
     if isinstance(wanted, str):
@@ -122,7 +122,7 @@ def get_server(wanted: str | type, /, name: str = "") -> Any:
     return handle
 
 
-def _add_caller_packages() -> None:
+def add_caller_packages() -> None:
     """Let a job with its own environment use its node's HTTP client, unless it has its own."""
     from pathlib import Path
 

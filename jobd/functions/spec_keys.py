@@ -22,7 +22,12 @@ _SHORT: Final = {
 
 def name_for(function: Callable[..., Any]) -> str:
     """Return the default name of the jobs of a function or a class."""
-    return re.sub(r"[^a-z0-9_]+", "-", function.__name__.lower()).strip("-_")[:63] or "function"
+    return job_name(function.__name__)
+
+
+def job_name(python_name: str) -> str:
+    """Return the valid name of a job that is closest to a name in Python."""
+    return re.sub(r"[^a-z0-9_]+", "-", python_name.lower()).strip("-_")[:63] or "function"
 
 
 def with_stored_retries(keys: dict[str, Any]) -> dict[str, Any]:

@@ -8,13 +8,15 @@ from functools import partial
 import actors
 from actors.errors import ActorUnavailable, ConfigError, Forbidden, Unauthenticated
 from actors.model.notice import Notice
-from actors.runtime.remote.process import Process
+from actors.user.process import Process
 from jobd.client import Client
+from jobd.client.handles import choose_cluster
 from jobd.notices import log_notice
 
 
 def share_named_actors(client: Client) -> None:
-    """Connect through this client when a named actor is created."""
+    """Send jobs to this client's cluster, and connect when a named child actor is created."""
+    choose_cluster(client)
     Process.share = partial(_share, client)
 
 
@@ -24,6 +26,7 @@ def _share(client: Client, create: Callable[[], actors.ActorHandle]) -> actors.A
         return create()
     except (ActorUnavailable, ConfigError, Forbidden, Unauthenticated) as error:
         actors.disconnect()
+        choose_cluster(client)
         text = f"other processes can't find the actors of this prompt: {error.message}"
         remedy = error.remedy or "open the prompt with a token that has the scopes read and run"
         log_notice(Notice("unshared_actors", text, remedy))

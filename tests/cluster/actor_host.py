@@ -4,6 +4,7 @@ It prints its process id when the actors have their names, and ends with its inp
 """
 
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -24,10 +25,10 @@ class Helper:
 
     @actors.method(scope="read")
     def pid(self):
-        return os.getpid()
+        return os.getppid()
 
     def square(self, number):
-        return number * number, os.getpid()
+        return number * number, os.getppid()
 
     def count(self, end):
         yield from range(end)
@@ -36,7 +37,8 @@ class Helper:
         time.sleep(seconds)
 
     def die(self):
-        os._exit(9)
+        os.kill(os.getppid(), signal.SIGKILL)
+        signal.pause()
 
     def add_to(self, other, amount):
         return other.add.remote(amount).get(timeout=60)

@@ -17,7 +17,7 @@ import actors
 from actors import limits
 from actors.errors import Forbidden, Unauthenticated
 from actors.model.codec import SCHEMA
-from actors.runtime.remote import process
+from actors.user import process
 from tests.cluster.actor_host import Helper, hosting
 from tests.cluster.cluster import DEFAULTS, running
 from tests.cluster.network import Direct
@@ -106,7 +106,7 @@ def test_a_named_actor_is_called_from_any_node(cluster):
     assert actors.get([second.add.remote(1) for _ in range(500)]) == list(range(1, 501))
     assert actors.get_actor("third").add_by_name.remote("second", 1).get() == 501
     assert list(second.count.remote(300)) == list(range(300))
-    assert not process.process().host.cells["/door"].actor._visits, "it may be on another machine"
+    assert not process.process().loop.cells["/door"].actor._visits, "it may be on another machine"
     with pytest.raises(actors.NotFound, match=r"named nobody in default\n.*connect_actors"):
         actors.get_actor("nobody")
 

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-ENTRY_POINTS = ("jobd/cli", "jobd/client", "jobd/functions", "jobd/repl", "actors/runtime/remote")
+ENTRY_POINTS = ("jobd/cli", "jobd/client", "jobd/functions", "jobd/repl", "actors/user")
 
 MODULES = {"curses", "fcntl", "grp", "pty", "pwd", "resource", "syslog", "termios", "tty"}
 NAMES = {

@@ -309,7 +309,7 @@ def _add_own(packages: Path) -> None:
     """Link JobD and the packages of its client into an environment, unless it has its own."""
     _link((*_OWN, *CLIENT_PACKAGES), packages)
     for name, text in own_metadata(importlib.metadata.version("jobd-cluster")).items():
-        (packages / name).parent.mkdir()
+        (packages / name).parent.mkdir(exist_ok=True)
         (packages / name).write_text(text)
 
 

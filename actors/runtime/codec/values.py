@@ -2,19 +2,17 @@
 
 The arguments and results of calls have no declared type to bound them, so this module checks their
 depth, their size and the number of blobs. A blob is replaced by a msgpack extension value that
-holds its index in one byte, and the handle of a user actor by another. Values that msgpack can't
-represent, such as sets and classes, raise `TypeError`. Nothing is pickled or silently converted,
-except that tuples arrive as lists.
+holds its index in one byte. Values that msgpack can't represent, such as sets and classes, raise
+`TypeError`. Nothing is pickled or silently converted, except that tuples arrive as lists.
 
 Use this module only on the host's thread, because the packer reuses its buffer.
 """
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Sequence
 from functools import partial
-from typing import Any, Final, Protocol, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import msgpack
 
@@ -23,8 +21,7 @@ from actors.errors import TooLarge
 
 Blob: TypeAlias = Any  # bytes, bytearray or memoryview; from the wire also a zmq.Frame
 
-_LIFTED: Final = 1  # the ext types
-_HANDLE: Final = 2
+_LIFTED: Final = 1  # the ext type
 _PACKER: Final = msgpack.Packer()
 # fixmap, fixarray, array 16 and 32, map 16 and 32 (msgpack's spec.md)
 _NO_CONTAINER: Final = bytes({*range(256)} - {*range(0x80, 0xA0), *range(0xDC, 0xE0)})
@@ -32,24 +29,7 @@ _CONTAINERS: Final = (list, dict)  # `list | dict` makes a new type at each look
 _LARGE: Final = (bytes, bytearray, memoryview)
 
 
-class Handles(Protocol):
-    """Encodes handles. Only a process that can call user actors has this."""
-
-    def pack(self, value: Any) -> bytes | None:
-        """Return the bytes of a handle, or None for any other value."""
-
-    def unpack(self, data: bytes) -> Any:
-        """Return a handle."""
-
-
-def packer_for(handles: Handles | None) -> msgpack.Packer:
-    """Return the packer of `encode_value` for a process."""
-    return _PACKER if handles is None else msgpack.Packer(default=partial(_packed, handles))
-
-
-def encode_value(
-    value: Any, parts: Sequence[Any] | None = None, packer: msgpack.Packer = _PACKER
-) -> tuple[bytes, tuple[Blob, ...]]:
+def encode_value(value: Any, parts: Sequence[Any] | None = None) -> tuple[bytes, tuple[Blob, ...]]:
     """Return a value's body and its blobs. Raises TypeError, TooLarge.
 
     `parts`: where large bytes are likely, by default the value and what it directly holds. Others
@@ -60,10 +40,10 @@ def encode_value(
     blobs: list[Blob] = []
     try:
         if not any(map(_is_large, parts)):
-            body: bytes = packer.pack(value)
+            body: bytes = _PACKER.pack(value)
             if len(body) <= limits.BLOB_FROM_BYTES:
                 return body, ()
-        body = packer.pack(_lift(value, blobs, limits.ENVELOPE_DEPTH))
+        body = _PACKER.pack(_lift(value, blobs, limits.ENVELOPE_DEPTH))
     except (ValueError, OverflowError) as error:
         raise TypeError(f"the value can't be sent: {error}") from None
     if len(body) > limits.ENVELOPE_BYTES // 2:
@@ -75,14 +55,10 @@ def encode_value(
     return body, tuple(blobs)
 
 
-def decode_value(
-    body: bytes | memoryview, blobs: tuple[Blob, ...] = (), handles: Handles | None = None
-) -> Any:
+def decode_value(body: bytes | memoryview, blobs: tuple[Blob, ...] = ()) -> Any:
     """Return the value of a body. Raises ValueError for one that is none, or is too deep."""
     try:
-        value = msgpack.unpackb(
-            body, strict_map_key=False, ext_hook=partial(_unpacked, blobs, handles)
-        )
+        value = msgpack.unpackb(body, strict_map_key=False, ext_hook=partial(_unpacked, blobs))
     except (TypeError, RecursionError, OverflowError) as error:
         raise ValueError(str(error)) from None
     # A level begins with a byte of these, so few of them are not reason to look.
@@ -91,28 +67,7 @@ def decode_value(
     return value
 
 
-def _packed(handles: Handles, value: Any) -> msgpack.ExtType:
-    """Encode what msgpack can't, which includes integers of over 64 bits."""
-    if isinstance(value, int):
-        raise OverflowError("Integer value out of range")
-    data = handles.pack(value)
-    if data is None:
-        raise TypeError(f"can not serialize {type(value).__name__!r} object; {_conversion(value)}")
-    return msgpack.ExtType(_HANDLE, data)
-
-
-def _conversion(value: Any) -> str:
-    """Say how to turn a value into one that can be sent."""
-    if hasattr(value, "tolist"):  # an array, a tensor or a NumPy number
-        return "convert it with .tolist()"
-    if dataclasses.is_dataclass(value):
-        return "convert it with dataclasses.asdict()"
-    return "send numbers, strings or bytes, or lists and dicts of these"
-
-
-def _unpacked(blobs: tuple[Blob, ...], handles: Handles | None, code: int, data: bytes) -> Any:
-    if code == _HANDLE and handles is not None:
-        return handles.unpack(data)
+def _unpacked(blobs: tuple[Blob, ...], code: int, data: bytes) -> Any:
     if code != _LIFTED or len(data) != 1 or data[0] >= len(blobs):
         raise ValueError(f"ext {code} is not a blob of this message")
     blob = blobs[data[0]]

@@ -17,7 +17,7 @@ import msgspec
 from actors import limits
 from actors.errors import TooLarge
 from actors.runtime.codec.envelope import BadFrame
-from actors.runtime.codec.values import Blob, Handles, decode_value, encode_value, packer_for
+from actors.runtime.codec.values import Blob, decode_value, encode_value
 from actors.runtime.messages.invoke import Invoke
 from actors.runtime.messages.signals import Inspect, Ping, Terminated
 
@@ -31,11 +31,7 @@ _INVOKE: Final = Invoke.__name__
 class Vocabulary:
     """The message types that two processes speak, by name; the runtime's own are among them."""
 
-    def __init__(
-        self, types: Iterable[type[msgspec.Struct]], handles: Handles | None = None
-    ) -> None:
-        self._handles = handles
-        self._packer = packer_for(handles)
+    def __init__(self, types: Iterable[type[msgspec.Struct]]) -> None:
         self._decoders: dict[str, msgspec.msgpack.Decoder[Any]] = {}
         self._scopes: dict[str, str] = {}
         own: tuple[type[msgspec.Struct], ...] = (Inspect, Invoke, Ping, Terminated)
@@ -63,10 +59,10 @@ class Vocabulary:
         """Return what goes over the wire. Raises TypeError, TooLarge."""
         if value.__class__ is Invoke:
             call = [value.method, value.args, value.kwargs, value.call]
-            body, blobs = encode_value(call, (*value.args, *value.kwargs.values()), self._packer)
+            body, blobs = encode_value(call, (*value.args, *value.kwargs.values()))
             return _INVOKE, msgspec.Raw(body), blobs
         if not isinstance(value, msgspec.Struct):
-            body, blobs = encode_value(value, None, self._packer)
+            body, blobs = encode_value(value)
             return "", msgspec.Raw(body), blobs
         name = type(value).__name__
         if name not in self._decoders:
@@ -89,9 +85,9 @@ class Vocabulary:
         """Return the message. Raises BadFrame for an unknown type or a body that is none."""
         try:
             if not name:
-                return decode_value(memoryview(body), blobs, self._handles)
+                return decode_value(memoryview(body), blobs)
             if name == _INVOKE:
-                return _invoke(*decode_value(memoryview(body), blobs, self._handles))
+                return _invoke(*decode_value(memoryview(body), blobs))
             decoder = self._decoders.get(name)
             if decoder is not None:
                 return _with_bulk(decoder.decode(body), blobs)

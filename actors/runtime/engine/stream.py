@@ -149,7 +149,8 @@ class Stream(Generic[T]):
     def item(self, number: int, value: Any, size: int | None = None) -> int:
         """Receive an item and return its size in bytes, which is estimated if it isn't given."""
         if size is None:
-            size = len(value) if isinstance(value, bytes | bytearray | str) else _NOMINAL_BYTES
+            is_sized = isinstance(value, bytes | bytearray | str)
+            size = len(value) if is_sized else getattr(value, "size_bytes", _NOMINAL_BYTES)
         if self.is_over or number < self._next:
             return size
         if self._owed_items <= 0 or self._owed_bytes <= 0:

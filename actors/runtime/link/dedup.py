@@ -75,3 +75,14 @@ class DedupWindow:
         left = self._known.pop(number)
         self._forgotten = max(self._forgotten, number)
         self._room += len(left) if left != _NOT_KEPT else 0
+
+
+class NoRepeats(DedupWindow):
+    """The window of a link on which no request is repeated."""
+
+    def admit(self, number: int) -> Literal["new"]:
+        """Take every number for a new one."""
+        return "new"
+
+    def answered(self, number: int, answer: bytes | None) -> None:
+        """Keep nothing."""

@@ -60,7 +60,7 @@ __all__ = [
     "Token",
 ]
 
-Admit = Callable[[Hello], Principal]
+Admit = Callable[[Hello], Principal | None]  # None for a process that is trusted
 # The text, or what is asked for it before each hello: None while it must not be sent.
 Token = str | Callable[[], str | None]
 _KEY_BITS: Final = 128
@@ -295,6 +295,8 @@ class Introduction:
         if hello.lane:
             if node is not None:
                 self._peers.add_lane(node, lane, is_bulk=True)
+        elif node is None and self._takes_a_route(hello):
+            raise BadFrame(f"{hello.node[:64]} is another process's name")
         elif node is not None and node.incarnation == hello.incarnation:
             if self._was_broken:
                 self._was_broken = False
@@ -306,7 +308,12 @@ class Introduction:
             self._ready.set(hello.node)
             if self._on_node is not None:
                 self._on_node(hello.node)
-            self.say_hello(BULK_LANE)
+            if not self._outbound.sockets.is_private:
+                self.say_hello(BULK_LANE)
+
+    def _takes_a_route(self, hello: Hello) -> bool:
+        """Return whether someone else's actor poses as a process that this one already calls."""
+        return self._outbound.sockets.is_private and hello.node in self._outbound.engine.routes
 
     def on_refusal(self, lane: Lane, envelope: Envelope) -> None:
         """Say hello again if the node has forgotten this process; else it was refused."""

@@ -41,6 +41,7 @@ _WATCH_SCOPE: Final = "read"
 # What a node may ask that is of no cluster yet, and what it may be asked in turn.
 GUEST_ADDRESSES: Final = frozenset({"/formation", "/join"})
 Blobs = tuple[Blob, ...]
+Forward = Callable[[str, Letter], None]
 
 
 class Inbound:
@@ -52,7 +53,10 @@ class Inbound:
         losses: Losses,
         relay: Relay,
         handshake: Admission | Introduction,
+        forward: Forward | None = None,
     ) -> None:
+        self._forward = forward
+        self._is_private = outbound.sockets.is_private
         self._outbound = outbound
         self._engine = outbound.engine
         self._vocabulary = outbound.vocabulary
@@ -81,7 +85,9 @@ class Inbound:
         try:
             if lane == NOBODY:
                 raise BadFrame("it chose a routing id")
-            if not 2 <= len(frames) <= 2 + limits.BLOBS_PER_MESSAGE:
+            if len(frames) < 2 or (
+                len(frames) > 2 + limits.BLOBS_PER_MESSAGE and not self._is_private
+            ):
                 raise BadFrame(f"{len(frames)} frames in a message")
             header = decode_header(frames[0])
             if neighbour is None:
@@ -213,6 +219,8 @@ class Inbound:
         elif is_here:
             there = envelope.dst[:128]
             engine.refuse(there, letter, engine.nobody_at(there))
+        elif self._forward is not None and peer.principal is None:
+            self._forward(address, letter)
         else:
             elsewhere = DeadLetter(f"{envelope.dst[:128]} is not at {self._outbound.node}")
             engine.refuse(envelope.dst[:128], letter, elsewhere)
@@ -241,7 +249,7 @@ class Inbound:
     def _reply_to(self, peer: Peer, envelope: Envelope) -> ReplyTo:
         if envelope.items <= 0:
             return RemoteReply(self._outbound, peer, envelope)
-        if len(peer.outlets) >= limits.STREAMS_PER_PEER:
+        if len(peer.outlets) >= limits.STREAMS_PER_PEER and not self._is_private:
             raise too_many_streams(f"to {peer.node}")
         sink = RemoteSink(self._outbound, peer, envelope)
         outlet = Outlet(self._engine, sink, envelope.items, envelope.size)

@@ -14,6 +14,10 @@ Rules:
 5. Messages with blobs use a second connection, the bulk channel, once it is up, so that they don't
    delay other messages. There is no ordering between channels, so streams number their items.
 
+A *private* link joins a user's actor to its caller over a connection that never breaks. It has one
+channel, so all messages keep their order. It has no pings, no repeats and no limits on requests,
+and whoever opens it says when a peer is lost.
+
 `docs/internals/wire.md` describes how links connect nodes and clients.
 """
 
@@ -34,7 +38,7 @@ from actors.runtime.engine.future import LoopFuture
 from actors.runtime.engine.letter import Letter
 from actors.runtime.engine.route import Route
 from actors.runtime.link.handshake import Admission, Admit, Introduction, Token
-from actors.runtime.link.inbound import Inbound
+from actors.runtime.link.inbound import Forward, Inbound
 from actors.runtime.link.losses import Losses
 from actors.runtime.link.mesh import Mesh
 from actors.runtime.link.outbound import OnRefused, Outbound, Refusal
@@ -62,7 +66,8 @@ class Link:
     node but a client like itself, which speaks for nobody else. `key`: what proves its name, if it
     links up more than once; else one is drawn. Without `calls_back` it carries only the calls of
     the processes that link up, and calls to them take another way. `keys`: those of a link that is
-    encrypted. Make it on the loop.
+    encrypted. `forward` takes the letters of trusted peers that are for other processes. Make it on
+    the loop.
 
     Raises ConfigError when the endpoint can't be bound.
     """
@@ -85,23 +90,20 @@ class Link:
         key: bytes = b"",
         calls_back: bool = True,
         keys: Keys | None = None,
+        is_private: bool = False,
+        forward: Forward | None = None,
     ) -> None:
         self.engine = engine
         self.node = node
         self.ready: LoopFuture[str] = LoopFuture()
         self._connects = child or token is not None
-        self._table = Peers(engine.clock)
+        self._table = Peers(engine.clock, repeats=not is_private)
         self.peers, self.lanes = self._table.processes, self._table.lanes
-        self.sockets = Sockets(engine.clock, keys, self.lanes, connects=self._connects)
+        self.sockets = Sockets(
+            engine.clock, keys, self.lanes, connects=self._connects, is_private=is_private
+        )
         self.outbound = Outbound(
-            engine,
-            vocabulary,
-            self._table,
-            self.sockets,
-            node=node,
-            incarnation=incarnation,
-            calls_back=calls_back,
-            on_refused=on_refused,
+            engine, vocabulary, self._table, self.sockets, node, incarnation, calls_back, on_refused
         )
         self.relay = Relay(self.outbound)
         self.losses = Losses(self.outbound, self.relay)
@@ -119,11 +121,11 @@ class Link:
             )
         else:
             self.handshake = Admission(self.outbound, self.losses, cluster=cluster, admit=admit)
-        self.inbound = Inbound(self.outbound, self.losses, self.relay, self.handshake)
+        self.inbound = Inbound(self.outbound, self.losses, self.relay, self.handshake, forward)
         self.endpoint = self.sockets.open(endpoint, self.inbound.on_message, self.losses.lose_lane)
         self._mesh: Mesh | None = None
         self._default_route: Route | None = None
-        if token is not None and principal is None:
+        if token is not None and principal is None and not is_private:
             self._default_route = engine.default_route = self
         self._last_tick_s = engine.clock.monotonic_s()
         self._timer: TimerHandle = engine.call_later(0, self._tick)
@@ -190,7 +192,7 @@ class Link:
         for peer in self._table.neighbours():
             if was_late:
                 peer.heard_s = dict.fromkeys(peer.heard_s, now_s)
-            if not self.handshake.still_admits(peer):
+            if not self.handshake.still_admits(peer) or self.sockets.is_private:
                 continue
             for lane, silent_s in peer.silences(now_s):
                 if silent_s > peer.timeout_s:
@@ -215,7 +217,7 @@ class Link:
         neighbours = self._table.neighbours()
         for peer in neighbours:
             self.losses.part_with(peer, "the link was closed")
-        if neighbours and not self._connects:
+        if neighbours and not self._connects and not self.sockets.is_private:
             self.sockets.main.flush()
             time.sleep(_FAREWELL_S)  # a connected peer drops whatever it hasn't read by the end
         self.sockets.close()

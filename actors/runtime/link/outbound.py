@@ -62,7 +62,6 @@ class Outbound:
         vocabulary: Vocabulary,
         peers: Peers,
         sockets: Sockets,
-        *,
         node: str,
         incarnation: int,
         calls_back: bool,
@@ -177,7 +176,8 @@ class Outbound:
             return
         number = items = size = 0
         if reply is not None:
-            if full := _full(peer, is_stream=isinstance(reply, Outlet)):
+            is_stream = reply.__class__ is Outlet
+            if not self.sockets.is_private and (full := _full(peer, is_stream=is_stream)):
                 engine.refuse(address, letter, full)
                 return
             number = next(self._numbers)

@@ -26,7 +26,7 @@ from actors.runtime.codec.values import Blob
 from actors.runtime.engine.actor import Clock
 from actors.runtime.engine.route import Route
 from actors.runtime.engine.stream import Stream, Upstream
-from actors.runtime.link.dedup import DedupWindow
+from actors.runtime.link.dedup import DedupWindow, NoRepeats
 from actors.runtime.messages.address import SCHEME
 from actors.runtime.messages.effects import ReplyTo
 from actors.runtime.messages.principal import Principal
@@ -129,7 +129,8 @@ class Peer:
 class Peers:
     """The peers by process, and the neighbours among them by lane."""
 
-    def __init__(self, clock: Clock) -> None:
+    def __init__(self, clock: Clock, *, repeats: bool = True) -> None:
+        self._new_window = DedupWindow if repeats else NoRepeats
         self._now_s = clock.monotonic_s
         self.processes: dict[str, Peer] = {}
         self.lanes: dict[Lane, Peer] = {}
@@ -140,7 +141,7 @@ class Peers:
         """Add a peer. A process that was here before keeps its window of questions."""
         known = self.remembered.get(peer.node)
         if known is None or is_newer(peer.hello, known[0]):
-            known = (peer.hello, DedupWindow())
+            known = (peer.hello, self._new_window())
         peer.window = known[1]
         self.processes[peer.node] = peer
         self.remembered[peer.node] = known

@@ -1,4 +1,4 @@
-"""The message with which a handle calls a method of a user actor by name."""
+"""The message with which a client calls an operation of the API by name."""
 
 from __future__ import annotations
 

@@ -31,9 +31,16 @@ class Sockets:
     """
 
     def __init__(
-        self, clock: Clock, keys: Keys | None, linked: Container[Lane], *, connects: bool
+        self,
+        clock: Clock,
+        keys: Keys | None,
+        linked: Container[Lane],
+        *,
+        connects: bool,
+        is_private: bool = False,
     ) -> None:
         self._connects = connects
+        self.is_private = is_private
         self.keys = keys
         self.callers = Callers(clock.monotonic_s)  # connections that haven't sent a hello
         self._linked = linked
@@ -61,6 +68,7 @@ class Sockets:
                 curve=self.keys.own if self.keys is not None else None,
                 known=self._linked,
                 callers=self.callers if endpoint.startswith("tcp:") else None,
+                is_private=self.is_private,
             )
 
         try:
@@ -68,7 +76,7 @@ class Sockets:
         except JobdError:
             self.close_context()
             raise
-        if self._connects:
+        if self._connects and not self.is_private:
             self._own[BULK_LANE] = opened(BULK_LANE)
         return self.main.endpoint
 

@@ -12,6 +12,8 @@ One reader watches the socket's descriptor. Each rule avoids a pitfall:
    choose its own ID, even the name of a channel that this node dialled, so a message with such an
    ID is attributed to no peer.
 5. Only the loop's thread uses the socket.
+
+A *private* wire has none of these bounds, because its users bound what they send.
 """
 
 from __future__ import annotations
@@ -93,6 +95,7 @@ class Wire:
         curve: Curve | None = None,
         known: Container[Lane] = (),
         callers: Callers | None = None,
+        is_private: bool = False,
     ) -> None:
         """Bind a ROUTER, or connect a DEALER as a lane. Raises ConfigError for a taken address.
 
@@ -107,14 +110,16 @@ class Wire:
         self._known = known
         self._first: zmq.Frame | None = None  # of the message that is being handed over
         socket.linger = _LINGER_MS
-        socket.setsockopt(zmq.MAXMSGSIZE, limits.BLOB_BYTES)
-        socket.setsockopt(zmq.SNDHWM, _QUEUED_MESSAGES)
-        socket.setsockopt(zmq.RCVHWM, _QUEUED_MESSAGES)
+        self._is_private = is_private
+        largest = limits.ACTOR_VALUE_BYTES if is_private else limits.BLOB_BYTES
+        socket.setsockopt(zmq.MAXMSGSIZE, largest)
+        socket.setsockopt(zmq.SNDHWM, 0 if is_private else _QUEUED_MESSAGES)
+        socket.setsockopt(zmq.RCVHWM, 0 if is_private else _QUEUED_MESSAGES)
         socket.setsockopt(zmq.IPV6, "[" in endpoint)
         if curve is not None:
             curve.apply(socket)
         # A connection that sends nothing at all keeps a descriptor no longer than this.
-        socket.setsockopt(zmq.HANDSHAKE_IVL, int(limits.PEER_TIMEOUT_S * 1_000))
+        socket.setsockopt(zmq.HANDSHAKE_IVL, 0 if is_private else limits.PEER_TIMEOUT_S * 1_000)
         if lane is None:
             socket.setsockopt(zmq.ROUTER_MANDATORY, 1)  # else a send to nobody is silent
             if callers is not None:
@@ -153,6 +158,8 @@ class Wire:
         outbox = self._outboxes.get(lane)
         if outbox is None:
             outbox = self._outboxes[lane] = _Outbox()
+        if self._is_private:
+            outbox.end_batches()
         outbox.messages.append(list(frames))
         self._added(lane, outbox, _size_of(frames))
 
@@ -199,7 +206,8 @@ class Wire:
     def _added(self, lane: Lane, outbox: _Outbox, size: int) -> None:
         outbox.count += 1
         outbox.size += size
-        if outbox.count > limits.OUTBOX_ENVELOPES or outbox.size > limits.OUTBOX_BYTES:
+        is_full = outbox.count > limits.OUTBOX_ENVELOPES or outbox.size > limits.OUTBOX_BYTES
+        if is_full and not self._is_private:
             self.drop(lane)
             self._on_lost(lane)
         if not self._is_due:
@@ -245,7 +253,7 @@ class Wire:
         frames: list[Frame] = [frame.bytes]
         while frame.more:
             frame = receive_frame(socket, 0, False)
-            if len(frames) <= _FRAMES:
+            if len(frames) <= _FRAMES or self._is_private:
                 frames.append(frame.bytes if len(frames) < 2 else frame)
         return frames
 
@@ -290,7 +298,9 @@ class Wire:
         last = len(frames) - 1
         for n, frame in enumerate(frames):
             flags = MORE if n < last else LAST
-            if is_large and len(frame) >= limits.BLOB_FROM_BYTES:
+            if is_large and self._is_private:
+                send_frame(socket, frame, flags, False)
+            elif is_large and len(frame) >= limits.BLOB_FROM_BYTES:
                 tracker = send_frame(socket, memoryview(frame), flags, False, True)
                 self._leaving.setdefault(lane, deque()).append((tracker, len(frame)))
             else:

@@ -10,7 +10,7 @@ from msgspec import Meta
 
 from actors.core.shares import Holders
 from actors.core.supervisor.supervisor_protocol import Terminal
-from actors.core.tunnel import Port, Shell, running_attempt, supervisor_for_shell
+from actors.core.tunnel import ActorDoor, Port, Shell, running_attempt, supervisor_for_shell
 from actors.errors import InvalidInput
 from jobd.api.history.past_jobs import view_of
 from jobd.api.routing.call import Call, Tunnel
@@ -66,6 +66,25 @@ async def forward_port(call: Call[TunnelQuery, None]) -> Tunnel:
         raise InvalidInput(f"the port must be a number from 1 to 65535, not {text[:16]!r}")
     attempt = await _attempt_of(call)
     opening = call.gateway.tunnels.open(attempt, Port(int(text)), _holders(call))
+    return Tunnel(partial(serve, opening=opening))
+
+
+@ROUTES.add(
+    "GET",
+    "/jobs/{id}/actor",
+    "read",
+    "Open a tunnel to an actor",
+    status=101,
+    produces=WEBSOCKET,
+    errors=("conflict",),
+)
+async def forward_actor(call: Call[TunnelQuery, None]) -> Tunnel:
+    """Open a WebSocket that carries the calls of the Python package `actors` to an actor's job.
+
+    The node tells the actor your scopes, and the actor checks them for each method.
+    """
+    door = ActorDoor(call.principal.token_id, call.principal.scopes)
+    opening = call.gateway.tunnels.open(await _attempt_of(call), door, _holders(call))
     return Tunnel(partial(serve, opening=opening))
 
 

@@ -8,12 +8,14 @@ from pathlib import Path
 
 from actors import addresses
 from actors.backends.job_supervisor.client import connect_shell
+from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.machine.listeners import ProcListeners, network_id
 from actors.core.cluster.peers import Peers
 from actors.core.server.stopping import Served
+from actors.core.spec.job_types import JOB_TYPES
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import Held
-from actors.core.tunnel import Port, ServerPort, Shell, Target
+from actors.core.tunnel import ActorDoor, Port, ServerPort, Shell, Target
 from actors.execution.supervisor_link import SupervisorLink
 from actors.model.used_image import UsedImage
 from actors.runtime import LoopHost
@@ -21,6 +23,7 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.config_sections.cluster import from_this_machine
 from jobd.node.wiring.actors import PinnedActors
 from jobd.tunnel.crossings import Crossings
+from jobd.tunnel.job_actors import JobActors
 from jobd.tunnel.job_ports import JobPorts
 from jobd.tunnel.job_shells import JobShells
 from jobd.tunnel.server_ports import ServerPorts
@@ -53,7 +56,9 @@ def open_tunnels(
         served,
         monotonic_ms,
     )
+    spool = data / JOB_TYPES["python"].directory / "spool"
     far_ends: dict[type[Target], FarEnd] = {
+        ActorDoor: JobActors(lambda attempt: spool / directory_name(attempt)).connect,
         Port: ports.connect,
         ServerPort: servers.connect,
         Shell: shells.connect,

@@ -69,7 +69,7 @@ NAMED_ACTORS = """
 class Echo:
     def say(self, text): return text
 def is_connected():
-    from actors.runtime.remote.process import process
+    from actors.user.process import process
     return process().connection is not None
 Echo.remote()
 print(is_connected())

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 import actors
-from actors.runtime.remote import process
+from actors.user import process
 from tests.integration.node_process import NodeProcess, running
 from tests.integration.remote.peer import peer
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -23,7 +24,12 @@ class Scoped:
         return "done"
 
     def end_process(self) -> None:
-        os._exit(9)
+        os.kill(os.getppid(), signal.SIGKILL)
+        signal.pause()
+
+    def note(self, _data: bytes, number: int) -> list[int]:
+        self.notes = [*getattr(self, "notes", ()), number]
+        return self.notes
 
     def call(self, name: str, method: str, *arguments: object) -> object:
         """Call an actor of yet another process, or of the caller's."""
@@ -41,7 +47,7 @@ def peer(address: str, token: str) -> Iterator[subprocess.Popen[str]]:
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
-        env={**os.environ, "JOBD_TOKEN": token},
+        env={**os.environ, "JOBD_TOKEN": token, "TEST_GATES": os.devnull},
     )
     assert process.stdin is not None and process.stdout is not None
     try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import actors
-from actors.runtime.remote import process
+from actors.user import process
 from jobd.dev.free_port import free_port
 from tests.integration.node_process import running, until
 from tests.integration.remote.peer import peer

@@ -10,8 +10,8 @@ import sys
 import pytest
 
 import actors
-from actors.errors import Forbidden, InvalidInput, Unauthenticated
-from actors.runtime.remote import process
+from actors.errors import Forbidden, InvalidInput, TooLarge, Unauthenticated
+from actors.user import process
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.remote.peer import peer
 from tests.unit.remote.actor_classes import Counter
@@ -40,8 +40,14 @@ def test_another_process_s_actors_are_called_as_ones_own(is_direct: bool) -> Non
     assert "raise Unlike" in raised.value.__notes__[0]
     with pytest.raises(AttributeError, match="did you mean 'add'"):
         counter.ad  # noqa: B018
-    with pytest.raises(TypeError, match="serialize"):
-        scoped.echo.remote({1, 2}).get(timeout=60)
+    with pytest.raises(TooLarge, match="the arguments of echo have"):
+        scoped.echo.remote(bytes(9 << 20)).get(timeout=60)
+    before = counter.add.remote(0).get()
+    for _ in range(6000):  # more than a link to a node takes at once
+        counter.add.remote()
+    assert counter.add.remote(0).get(timeout=60) == before + 6000
+    refs = [scoped.note.remote(bytes(n % 2 * 4_000_000), n) for n in range(8)]
+    assert refs[-1].get(timeout=60) == list(range(8))
     with pytest.raises(Unlike):
         list(counter.break_at.remote(100))
 
@@ -75,6 +81,7 @@ def test_coroutines_await_another_process() -> None:
 @pytest.mark.usefixtures("other")
 def test_calls_of_another_process_are_cancelled_and_its_actors_killed() -> None:
     sleeper = actors.get_actor("sleeper")
+    sleeper.nap.remote(0).get(timeout=60)
     napping, queued = sleeper.nap.remote(60), sleeper.nap.remote(60)
     assert actors.cancel(queued)
     with pytest.raises(actors.Cancelled):
@@ -220,7 +227,7 @@ def test_a_process_that_links_up_again_gets_answers_of_its_own(
     assert actors.get_actor("scoped").look.remote().get(timeout=60) == "seen"
     counter = actors.get_actor("counter")
     assert [counter.add.remote().get(timeout=60) for _ in range(5)] == [6, 7, 8, 9, 10]
-    assert home.host.routes.keys() >= ({counter._address.split("/")[2]} if is_direct else set())
+    assert home.loop.routes.keys() >= ({counter._address.split("/")[2]} if is_direct else set())
 
 
 ENDS = """

@@ -48,7 +48,7 @@ SCOPE_OF: Final = {
         "compare_jobs",
         "get_queue",
         "fetch_batches",
-        "get_actor",
+        *("get_actor", "forward_actor"),
         "get_server",
         "list_servers",
         "get_artifact",

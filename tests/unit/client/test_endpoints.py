@@ -44,7 +44,7 @@ ONLY_IN_LIBRARY = {
     "made for the UI": "get_map summarize_jobs",
 }
 ONLY_IN_JOBCTL = {
-    "tunnels": "exec_in_job forward_port forward_server list_live_folder",
+    "tunnels": "exec_in_job forward_actor forward_port forward_server list_live_folder",
     "for people": "list_attention mark_job_seen mark_run_seen",
     "for screens": "get_definition get_job_overview",
     "for `apply`": "plan_definition put_definition",

@@ -6,10 +6,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from actors.runtime.remote import process
+from actors.user import process
 
 
 @pytest.fixture(autouse=True)
-def _own_process() -> Iterator[None]:
+def _own_process(tmp_path, monkeypatch) -> Iterator[None]:
+    monkeypatch.setenv("TEST_GATES", str(tmp_path))
     yield
     process.end()

@@ -3,10 +3,30 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import threading
+import time
 from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
 
-GATES: dict[str, threading.Event] = {}
+
+def gate(name: str) -> Path:
+    """Return the file that opens a gate. All processes of a test see it."""
+    return Path(os.environ["TEST_GATES"], name)
+
+
+def pass_gate(name: str) -> None:
+    end = time.monotonic() + 60
+    while not gate(name).exists():
+        assert time.monotonic() < end
+        time.sleep(0.002)
+
+
+def count(name: str) -> int:
+    """Return how often any process has counted this name."""
+    with gate(name).open("a") as file:
+        file.write(".")
+        return file.tell()
 
 
 class Unlike(Exception):
@@ -27,8 +47,14 @@ class Counter:
         self.n += k
         return self.n
 
-    def thread(self) -> int:
-        return threading.get_ident()
+    def where(self) -> tuple[int, bool]:
+        return os.getpid(), threading.current_thread() is threading.main_thread()
+
+    def same(self, value: object) -> object:
+        return value
+
+    def exit(self) -> None:
+        os._exit(0)
 
     def fail(self, why: str) -> None:
         raise Unlike(why, 7)
@@ -61,7 +87,7 @@ class Gate:
         self.passed = 0
 
     def wait(self, name: str) -> int:
-        assert GATES.setdefault(name, threading.Event()).wait(10)
+        pass_gate(name)
         self.passed += 1
         return self.passed
 
@@ -99,6 +125,9 @@ class Sleeper:
         finally:
             self.closed += 1
 
+    async def pid(self) -> int:
+        return os.getpid()
+
     async def ended(self) -> int:
         return self.closed
 
@@ -106,10 +135,7 @@ class Sleeper:
 class Flaky:
     """Crashes until it has been run so often."""
 
-    runs = 0
-
     def crash_until(self, run: int) -> int:
-        Flaky.runs += 1
-        if Flaky.runs < run:
-            raise SystemExit(Flaky.runs)
-        return Flaky.runs
+        if (runs := count(f"runs until {run}")) < run:
+            os._exit(1)
+        return runs

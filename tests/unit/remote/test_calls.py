@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import threading
+from pathlib import Path
 from typing import Any, cast
 
 import pytest
 
 import actors
+from actors import limits
 from actors.errors import AskTimeout, InvalidInput
+from actors.user.process import process
+from actors.user.values.packing import pack_arguments
+from tests.integration.node_process import until
 from tests.unit.remote.actor_classes import Counter, Gate, Sleeper, open_gate, until_it_runs
 from tests.unit.remote.plain import Unlike
+
+pytestmark = pytest.mark.slow  # each actor is a process
 
 
 def test_an_actor_in_a_few_lines() -> None:
@@ -35,11 +43,11 @@ def test_calls_of_one_caller_keep_their_order() -> None:
     assert actors.get(refs) == list(range(1, 1001))
 
 
-def test_plain_methods_run_in_a_thread_of_the_actors_own() -> None:
-    first, second = Counter.remote(), Counter.remote()
-    threads = actors.get([first.thread.remote(), first.thread.remote(), second.thread.remote()])
-    assert threads[0] == threads[1] != threads[2]
-    assert threading.get_ident() not in threads
+def test_a_plain_actor_has_a_process_and_its_main_thread_and_async_actors_share_one() -> None:
+    first, second = (Counter.remote().where.remote() for _ in range(2))
+    shared = set(actors.get([Sleeper.remote().pid.remote() for _ in range(50)]))
+    assert first.get()[1] and second.get()[1] and len(shared) == 1
+    assert len({os.getpid(), first.get()[0], second.get()[0], *shared}) == 4
 
 
 def test_a_blocked_actor_holds_up_no_other() -> None:
@@ -61,7 +69,7 @@ def test_only_public_methods_can_be_called(name: str) -> None:
     assert name not in dir(counter)
     with pytest.raises(actors.NotFound, match="Counter has no method"):
         # What a peer sends is not bound by our handles.
-        counter._caller.call(counter._address, name, (), {}, None).get()
+        process().call(counter._address, name, pack_arguments((), {}, ""), None).get()
 
 
 def test_a_misspelt_method_or_option_is_told_its_neighbour() -> None:
@@ -71,8 +79,12 @@ def test_a_misspelt_method_or_option_is_told_its_neighbour() -> None:
         Counter.options(max_restart=1)
     with pytest.raises(TypeError, match="of type int"):
         Counter.options(max_restarts="1")
-    with pytest.raises(InvalidInput):
-        Counter.options(max_pending=0)
+    with pytest.raises(TypeError, match="remove it"):
+        Counter.options(max_pending=10)
+    with pytest.raises(InvalidInput, match="whole number"):
+        Counter.options(num_gpus=0.5)
+    with pytest.raises(InvalidInput, match="needs a name"):
+        Counter.options(lifetime="detached").remote()
     with pytest.raises(InvalidInput):
         Counter.options(name="No Name")
 
@@ -82,7 +94,7 @@ def test_calls_without_remote_are_refused() -> None:
         Counter()
     with pytest.raises(TypeError, match=r"add\.remote"):
         Counter.remote().add(1)
-    with pytest.raises(TypeError, match="job"):
+    with pytest.raises(TypeError, match="a class, or a function"):
         actors.remote(len)  # type: ignore[call-overload]
     with pytest.raises(TypeError):
         Counter.remote(1, 2)
@@ -197,15 +209,58 @@ def test_threads_wait_for_each_others_refs() -> None:
     assert sorted(sums) == list(range(1, 801))
 
 
-def test_a_mailbox_has_a_bound() -> None:
-    gate = Gate.options(max_pending=2).remote()
-    running = gate.wait.remote("bound")
-    until_it_runs(gate)
-    waiting = [gate.now.remote() for _ in range(2)]
-    with pytest.raises(actors.MailboxFull):
-        gate.now.remote().get(timeout=60)
-    open_gate("bound")
-    assert actors.get([running, *waiting], timeout=60) == [1, 1, 1]
+def test_a_caller_waits_only_above_the_bound_on_memory(monkeypatch) -> None:
+    monkeypatch.setattr(limits, "ACTOR_QUEUE_BYTES", 5000)
+    gate, made = Gate.remote(), []
+    caller = threading.Thread(target=lambda: made.extend(gate.wait.remote("m") for _ in range(20)))
+    caller.start()
+    until_it_runs(gate, waiting=9)
+    assert len(made) == 10
+    open_gate("m")
+    caller.join(60)
+    assert actors.get(made, timeout=60) == list(range(1, 21))
+
+
+def test_a_failure_that_nobody_reads_is_logged(caplog) -> None:
+    counter = Counter.remote()
+    with pytest.raises(Unlike):
+        counter.fail.remote("read").get()
+    counter.fail.remote("unread")
+    counter.add.remote().get()
+    until(lambda: caplog.records)
+    (record,) = caplog.records
+    assert "'unread'" in record.message and "raise Unlike" in record.message
+
+
+def test_an_actor_ends_with_its_last_handle_unless_another_process_may_have_one() -> None:
+    lone, passed, keeper = Counter.remote(), Counter.remote(), Counter.remote()
+    last, copy = lone.where.remote(), keeper.same.remote(passed)
+    del lone, passed
+    until(lambda: not Path(f"/proc/{last.get()[0]}").exists())
+    assert copy.get().add.remote().get() == 1
+
+
+def test_an_actor_creates_names_and_calls_others_and_they_end_with_it() -> None:
+    class Chief:
+        def __init__(self) -> None:
+            self.own = Counter.options(name="hired").remote(10)
+
+        def count(self) -> object:
+            items = list(Counter.remote().below.remote(200))
+            return self.own.add.remote(actors.get_actor("first").add.remote(len(items)))
+
+    first, chief = Counter.options(name="first").remote(), actors.remote(Chief).remote()
+    assert chief.count.remote().get(timeout=60).get() == 210
+    hired = actors.get_actor("hired")
+    actors.kill(chief)
+    until(lambda: _has_died(hired))
+    assert first.add.remote().get() == 201
+
+
+def _has_died(handle: actors.ActorHandle) -> bool:
+    ref = handle.add.remote()
+    actors.wait([ref])
+    return isinstance(ref.failure(), actors.ActorDied)
 
 
 def test_concurrency_is_as_asked() -> None:
@@ -236,7 +291,7 @@ def test_who_polls_a_ref_leaves_nothing_behind() -> None:
                 look(timeout=0.001)
         assert actors.wait(refs, timeout=0.001) == ([], refs)
         asyncio.run(poll())
-    assert not any(ref._callbacks for ref in refs)
+    assert [len(ref._callbacks) for ref in refs] == [1, 1]  # the backlog's own
     open_gate("polled")
     assert actors.get(refs, timeout=60) == [1, 1]
 

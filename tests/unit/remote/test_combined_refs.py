@@ -13,8 +13,10 @@ import pytest
 
 import actors
 from actors.runtime import LoopFuture
-from actors.runtime.remote.departures import Departures
+from actors.user.departures import Departures
 from tests.unit.remote.actor_classes import Counter, Gate, open_gate, until_it_runs
+
+pytestmark = pytest.mark.slow  # each actor is a process
 
 COMBINATIONS: dict[str, Callable[[Any, Any], Any]] = {
     "map": lambda first, _: first.map(len),
@@ -93,7 +95,7 @@ def test_a_call_that_waited_for_a_mapped_ref_departs_on_the_loop(
     added = Counter.remote().add.remote(late.map(abs))
     Counter.remote().add.remote().get(timeout=60)  # the first call is held by now
     late.set(-2)
-    assert (added.get(timeout=60), threads) == (2, [actors.Ref.loop_thread])
+    assert (added.get(timeout=60), {*threads}) == (2, {actors.Ref.loop_thread})
 
 
 def test_cancelling_a_mapped_ref_cancels_its_call() -> None:

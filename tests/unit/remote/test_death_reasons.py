@@ -7,10 +7,12 @@ import pytest
 import actors
 from actors.errors import ActorDied, DeadLetter
 from actors.runtime.codec.envelope import decode_error, encode_error
-from actors.runtime.remote.graveyard import Graveyard
-from actors.runtime.remote.ref import Ref
-from actors.runtime.remote.task_error import as_raised_here, task_error
+from actors.user.graveyard import Graveyard
+from actors.user.ref import Ref
+from actors.user.task_error import as_raised_here, task_error
 from tests.unit.remote.actor_classes import Counter
+
+pytestmark = pytest.mark.slow  # each actor is a process
 
 
 def test_the_reason_passes_through_actors_that_called_the_killed_one():

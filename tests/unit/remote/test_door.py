@@ -18,9 +18,9 @@ from actors.runtime.engine.letter import RemoteLetter
 from actors.runtime.link.link import Link
 from actors.runtime.messages.invoke import Invoke
 from actors.runtime.messages.principal import Principal
-from actors.runtime.remote import door as module
-from actors.runtime.remote.door import DOOR, Door, Invitation, Invite, Visit
-from actors.runtime.remote.identity import Identity
+from actors.user.sharing import door as module
+from actors.user.sharing.door import DOOR, Door, Invitation, Invite, Visit
+from actors.user.sharing.identity import Identity
 
 GUEST = Principal("token", frozenset({"read"}))
 

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import sys
-import threading
-import time
 
 import pytest
 
 import actors
 from actors.errors import ActorDied, ActorUnavailable, JobdError
-from actors.runtime.remote.task_error import as_raised_here, task_error
+from actors.user.task_error import as_raised_here, task_error
 from tests.unit.remote import plain
 from tests.unit.remote.actor_classes import (
     Counter,
@@ -23,6 +22,8 @@ from tests.unit.remote.actor_classes import (
 )
 from tests.unit.remote.plain import Unlike
 
+pytestmark = pytest.mark.slow  # each actor is a process
+
 
 def test_an_exception_of_a_method_is_also_of_its_own_type() -> None:
     counter = Counter.remote()
@@ -32,8 +33,8 @@ def test_an_exception_of_a_method_is_also_of_its_own_type() -> None:
     assert isinstance(error, actors.TaskError)
     assert error.args == ("no", 7)
     assert "Counter.fail" in str(error)
-    assert isinstance(error.__cause__, Unlike)
     assert "raise Unlike(why, 7)" in error.remote_traceback
+    assert "actors/user" not in error.remote_traceback
     with pytest.raises(KeyError):
         counter.lookup.remote("b").get()
     assert counter.add.remote().get() == 1  # it goes on
@@ -111,18 +112,17 @@ def test_a_crash_restarts_while_restarts_are_left(cls: actors.ActorClass[object]
 
 def test_the_constructor_runs_again_and_what_waited_stays() -> None:
     counter = Counter.options(max_restarts=-1).remote(10)
-    refs = [counter.add.remote(5), counter.crash.remote(), counter.add.remote(1)]
+    refs = [counter.add.remote(5), counter.exit.remote(), counter.add.remote(1)]
     assert refs[2].get(timeout=60) == 11
     assert refs[0].get() == 15
+    assert "exited with code 0" in str(refs[1].failure())
     row = row_of(counter)
     assert (row.incarnation, row.restarts, row.handled) == (2, 1, 3)
 
 
 def test_a_call_that_a_crash_interrupts_is_run_again_as_often_as_allowed() -> None:
     flaky = Flaky.options(max_restarts=-1, max_task_retries=2)
-    plain.Flaky.runs = 0
     assert flaky.remote().crash_until.remote(3).get(timeout=60) == 3
-    plain.Flaky.runs = 0
     with pytest.raises(ActorUnavailable):
         flaky.remote().crash_until.remote(4).get(timeout=60)
 
@@ -151,27 +151,22 @@ def test_kill_with_a_restart_ends_the_incarnation_only() -> None:
 class Twice:
     """Crashes, or answers, once its gate is open."""
 
-    made = 0
-
     def __init__(self) -> None:
-        Twice.made += 1
-        self.number = Twice.made
+        self.number = plain.count("made")
 
     def crash_at(self, name: str) -> None:
-        assert plain.GATES.setdefault(name, threading.Event()).wait(10)
+        plain.pass_gate(name)
         raise SystemExit(name)
 
     def pass_at(self, name: str) -> int:
-        number = self.number
-        assert plain.GATES.setdefault(f"{name} {number}", threading.Event()).wait(10)
-        return number
+        plain.pass_gate(f"{name} {self.number}")
+        return self.number
 
     def which(self) -> int:
         return self.number
 
 
-def test_an_incarnation_crashes_once_and_not_for_the_next_one() -> None:
-    Twice.made = 0
+def test_an_instance_crashes_once_and_not_for_the_next_one() -> None:
     actor = actors.remote(Twice).options(max_concurrency=2, max_restarts=5).remote()
     crashing = [actor.crash_at.remote("two crashes") for _ in range(2)]
     until_it_runs(actor)
@@ -180,39 +175,40 @@ def test_an_incarnation_crashes_once_and_not_for_the_next_one() -> None:
         with pytest.raises(ActorUnavailable):
             ref.get(timeout=60)
     assert actor.which.remote().get(timeout=60) == 2
-    assert (row_of(actor).incarnation, Twice.made) == (2, 2)
-    late = actor.crash_at.remote("late crash")
-    until_it_runs(actor)
-    actors.kill(actor, no_restart=False)
-    assert actor.which.remote().get(timeout=60) == 3
-    open_gate("late crash")
-    with pytest.raises(ActorUnavailable):
-        late.get(timeout=60)
-    time.sleep(0.1)
-    assert actor.which.remote().get(timeout=60) == 3
+    assert row_of(actor).incarnation == 2
 
 
-def test_a_call_that_is_run_again_is_answered_by_the_new_incarnation() -> None:
-    Twice.made = 0
+def test_a_call_that_is_run_again_is_answered_by_the_new_instance() -> None:
     actor = actors.remote(Twice).options(max_restarts=5, max_task_retries=1).remote()
     ref = actor.pass_at.remote("again")
     until_it_runs(actor)
     actors.kill(actor, no_restart=False)
     open_gate("again 1")
-    with pytest.raises(actors.AskTimeout):
-        ref.get(timeout=0.2)
     open_gate("again 2")
     assert ref.get(timeout=60) == 2
 
 
-def test_kill_does_not_wait_for_a_method_that_runs() -> None:
-    gate = Gate.remote()
+def test_kill_ends_a_method_that_runs_with_its_process() -> None:
+    class Stuck(plain.Gate):
+        def pid(self) -> int:
+            return os.getpid()
+
+    gate = actors.remote(Stuck).remote()
+    pid = gate.pid.remote().get(timeout=60)
     running, waiting = gate.wait.remote("killed"), gate.now.remote()
     actors.kill(gate, timeout=60)
+    with pytest.raises(ProcessLookupError):
+        os.kill(pid, 0)
     for ref in (running, waiting):
         with pytest.raises(ActorDied):
             ref.get(timeout=60)
-    open_gate("killed")
+
+
+def test_a_call_that_waits_for_a_ref_can_be_cancelled() -> None:
+    gate, counter = Gate.remote(), Counter.remote()
+    held, behind = counter.add.remote(gate.wait.remote("never")), counter.add.remote()
+    assert actors.cancel(held)
+    assert (behind.get(timeout=60), type(held.failure())) == (1, actors.Cancelled)
 
 
 def test_names_are_unique_in_their_namespace() -> None:

@@ -10,7 +10,7 @@ import pykka
 import pytest
 
 import actors
-from actors.runtime.remote.proxy import proxy_of
+from actors.user.proxy import proxy_of
 from tests.unit.remote.actor_classes import Counter
 
 

@@ -9,7 +9,7 @@ import pytest
 from actors.cluster.directory import Directory
 from actors.runtime import LoopActor, LoopHost
 from actors.runtime.messages.registry import ListActors, Register
-from actors.runtime.remote.registrar import REGISTRAR, RegisterAll, Registrar
+from actors.user.sharing.registrar import REGISTRAR, RegisterAll, Registrar
 
 pytestmark = pytest.mark.slow
 

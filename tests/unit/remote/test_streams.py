@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import threading
 import time
 from collections.abc import Iterator
 
@@ -12,10 +11,15 @@ import pytest
 
 import actors
 from actors import limits
-from actors.runtime.remote.feed import ITEMS_AHEAD
+from actors.user.host.feed import ITEMS_AHEAD
+from actors.user.process import process
+from actors.user.values.packing import pack_arguments
 from tests.integration.node_process import until
+from tests.unit.remote import plain
 from tests.unit.remote.actor_classes import Counter, Sleeper
 from tests.unit.remote.plain import Unlike
+
+pytestmark = pytest.mark.slow  # each actor is a process
 
 
 @pytest.mark.parametrize("cls", [Counter, Sleeper])
@@ -39,33 +43,27 @@ def test_what_breaks_a_generator_comes_after_its_items() -> None:
     assert items == list(range(40))
 
 
-MADE: list[int] = []
-CLOSED = threading.Event()
-
-
 class Endless:
     def count(self) -> Iterator[int]:
         try:
             while True:
-                MADE.append(len(MADE))
-                yield MADE[-1]
+                yield plain.count("made") - 1
         finally:
-            CLOSED.set()
+            plain.count("closed")
 
-    def after(self) -> str:
-        return "after"
+    def after(self) -> bool:
+        return plain.gate("closed").exists()
 
 
 def test_a_generator_is_no_further_ahead_than_its_credit_and_ends_with_its_reader() -> None:
     endless = actors.remote(Endless).remote()
     with contextlib.closing(endless.count.remote()) as stream:
         assert next(stream) == 0
-        until(lambda: len(MADE) >= limits.STREAM_ITEMS)
+        until(lambda: plain.gate("made").stat().st_size >= limits.STREAM_ITEMS)
         time.sleep(0.1)  # time to run too far ahead
-        # A batch taken, its credit given back, and the feed between the thread and the loop.
-        assert len(MADE) <= 2 * limits.STREAM_ITEMS + ITEMS_AHEAD + 1
-    assert CLOSED.wait(60)
-    assert endless.after.remote().get(timeout=60) == "after"
+        # The reader and the keeper each have a batch and its credit, and the actor has a feed.
+        assert plain.gate("made").stat().st_size <= 4 * limits.STREAM_ITEMS + ITEMS_AHEAD + 1
+    assert endless.after.remote().get(timeout=60)
 
 
 def test_a_stream_that_is_forgotten_half_way_is_closed() -> None:
@@ -91,11 +89,12 @@ def test_a_closed_stream_closes_the_async_generator() -> None:
     assert sleeper.ended.remote().get(timeout=60) == 1
 
 
-def test_a_stream_takes_no_refs_and_no_timeout() -> None:
+def test_a_stream_takes_refs_but_no_timeout() -> None:
     counter = Counter.remote()
-    with pytest.raises(TypeError):
-        counter.below.remote(counter.add.remote())
+    assert list(counter.below.remote(counter.add.remote(2))) == [0, 1]
     with pytest.raises(TypeError):
         counter.below.options(timeout=1)
     with pytest.raises(actors.JobdError, match="stream"):
-        counter._caller.call(counter._address, "below", (1,), {}, None).get(timeout=60)
+        process().call(counter._address, "below", pack_arguments((1,), {}, ""), None).get(
+            timeout=60
+        )

@@ -1,18 +1,14 @@
 """The bytes with which user actors are reached across nodes. A change is a change of protocol."""
 
-import msgpack
 import msgspec
 import pytest
 
-from actors.runtime.codec.envelope import BadFrame
 from actors.runtime.codec.hello import name_of_key
-from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.messages.registry import Entry, Locate, Resolve
-from actors.runtime.remote.handle import ActorHandle
-from actors.runtime.remote.handle_codec import HandleCodec
-from actors.runtime.remote.method import Method
+from actors.user.messages import Call
+from actors.user.values.packing import pack
+from actors.user.vocabulary import ActorVocabulary
 
-_HANDLE = ActorHandle(None, "jobd://p/actor/1", "C", {"up": Method("up", "read", True)})
 _SENT = [
     ("Locate", Locate("p", True), "82a770726f63657373a170a97761735f7468657265c3"),
     ("", "connected", "a9636f6e6e6563746564"),
@@ -25,12 +21,16 @@ _SENT = [
         "85a46e616d65a16ea96e616d657370616365a173a761646472657373b06a6f62643a2f2f702f6163746f722f"
         "31aa636c6173735f6e616d65a143a76d6574686f647391a27570",
     ),
-    ("", _HANDLE, "c71f0293b06a6f62643a2f2f702f6163746f722f31a1439193a27570a472656164c3"),
+    (
+        "Call",
+        Call("up", 7, pack([[(1,)], {}], "")),
+        "94a2757007c40f929193c70001a57475706c6591018090",
+    ),
 ]
 
 
 def words():
-    return Vocabulary([Entry, Locate, Resolve], HandleCodec(None, lambda _: None))
+    return ActorVocabulary([Entry, Locate, Resolve])
 
 
 @pytest.mark.parametrize(("name", "message", "data"), _SENT)
@@ -42,17 +42,3 @@ def test_what_is_sent_stays_the_same(name, message, data):
 
 def test_the_name_of_a_key_stays_the_same():
     assert name_of_key(bytes(16)) == "p-374708fff7719dd5979ec875d56cd228"
-
-
-@pytest.mark.parametrize(
-    "sent", [["jobd://p/door", "C", []], ["/actor/1", "C", []], ["jobd://p/actor/1", "C", [1]], 5]
-)
-def test_a_malformed_handle_is_rejected(sent):
-    body = msgpack.packb(msgpack.ExtType(2, msgpack.packb(sent)))
-    with pytest.raises(BadFrame):
-        words().decode("", msgspec.Raw(body))
-
-
-def test_a_node_takes_no_handle():
-    with pytest.raises(BadFrame, match="ext 2"):
-        Vocabulary([]).decode(*words().encode(_HANDLE))

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import array
 import asyncio
 import dataclasses
-from types import SimpleNamespace
 from typing import Any
 
 import msgspec
@@ -18,7 +16,7 @@ from actors.runtime import Context, Effects, Invoke, Item, LoopActor, LoopHost, 
 from actors.runtime.codec.envelope import BadFrame, Envelope, decode_frame, frame_of
 from actors.runtime.codec.header import Header, decode_header, encode_header
 from actors.runtime.codec.hello import Hello, decode_hello, encode_hello
-from actors.runtime.codec.values import decode_value, encode_value, packer_for
+from actors.runtime.codec.values import decode_value, encode_value
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.engine.outlet import Outlet
 from actors.runtime.link.dedup import DedupWindow
@@ -208,16 +206,3 @@ def test_a_stream_is_whole_and_never_ahead(
 @dataclasses.dataclass
 class Point:
     x: int
-
-
-@pytest.mark.parametrize(
-    ("value", "conversion"),
-    [
-        (array.array("f", [1]), r"convert it with \.tolist\(\)"),
-        (Point(1), r"convert it with dataclasses\.asdict\(\)"),
-        ({1}, "send numbers, strings or bytes"),
-    ],
-)
-def test_the_error_for_a_value_that_cannot_be_sent_names_its_conversion(value, conversion):
-    with pytest.raises(TypeError, match=conversion):
-        encode_value([value], packer=packer_for(SimpleNamespace(pack=lambda _: None)))

@@ -1,0 +1,1 @@
+"""The process that runs an actor's instance, whether it is a child of its owner or a job."""

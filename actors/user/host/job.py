@@ -1,0 +1,115 @@
+"""The functions that the jobs of actors and of remote functions run."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import os
+import sys
+import time
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from actors import limits
+from actors.core.python.failures import Fatal
+from actors.runtime.engine.future import LoopFuture
+from actors.runtime.messages.address import at_node
+from actors.user.blueprint import Description, unpacked_blueprint
+from actors.user.host.instance import loaded
+from actors.user.host.main_thread import lend_main_thread, on_main_thread
+from actors.user.host.porter import Porter
+from actors.user.host.user_actor import UserActor
+from actors.user.messages import JOB_ACTOR
+from actors.user.process import Process, process
+from actors.user.ref import wait_for_some
+from actors.user.task_error import CLASS_NOTE, task_error
+from actors.user.values.packed import Packed
+from actors.user.values.packing import pack, resolved, unpack_arguments
+
+_LOOK_S: Final = 1.0
+
+
+def serve(description: dict[str, Any], owner: str, blueprint: list[bytes]) -> None:
+    """Host an actor until its job is stopped. With an `owner`, exit when that has vanished."""
+    home = process()
+    described = msgspec.convert(description, Description)
+    hosting = _Hosting(home, described, Packed.of_list(blueprint), owner)
+    del blueprint[:]
+    home.loop.on_loop(lambda: home.loop.beside(hosting.run()))
+    lend_main_thread()
+
+
+class _Hosting:
+    def __init__(
+        self, home: Process, description: Description, blueprint: Packed, owner: str
+    ) -> None:
+        self._home = home
+        self._owner = owner
+        self._made: LoopFuture[None] = LoopFuture()
+        self._actor = UserActor(home.loop, description, blueprint, self._made, self._end)
+
+    async def run(self) -> None:
+        loop = self._home.loop
+        porter = Porter(loop, self._on_guest)
+        try:
+            await porter.listen(os.environ["JOBD_OUTPUT"].rpartition("/")[0])
+        except OSError as error:
+            on_main_thread(partial(_raise, Fatal(f"the actor can't open its socket: {error}")))
+            return
+        loop.spawn(lambda: self._actor, at_node(self._home.id, JOB_ACTOR), restart="temporary")
+        if not self._owner:
+            self._actor.begin()
+        first_s = time.monotonic() + limits.ACTOR_OWNER_AWAY_S
+        while not self._owner or porter.has(self._owner) or time.monotonic() < first_s:
+            await asyncio.sleep(_LOOK_S)
+            porter.forget_absent()
+        Path(os.environ["JOBD_OUTPUT"]).write_text('"abandoned"')
+        _exit("the actor ends, because its owner has been away for two minutes", 0)
+
+    def _on_guest(self, process: str, is_here: bool) -> None:
+        if is_here:
+            self._home.private.add(process)
+            if process == self._owner:  # the constructor may call the owner's actors
+                self._home.loop.post(self._actor.begin)
+        else:
+            self._home.private.discard(process)
+            self._actor.forget_caller(process)
+
+    def _end(self, error: BaseException) -> None:
+        """Fail the attempt. A constructor would probably raise again, so its job isn't retried."""
+        if self._made._error is not None and isinstance(error, Exception):
+            fatal = Fatal(f"the constructor raised {type(error).__name__}: {error}")
+            fatal.__cause__ = error
+            error = fatal
+        elif isinstance(error, SystemExit):  # a method may still be running
+            _exit(f"the actor has crashed: SystemExit: {error}", 1)
+        on_main_thread(partial(_raise, error))
+
+
+def _raise(error: BaseException) -> None:
+    raise error
+
+
+def _exit(why: str, code: int) -> None:
+    sys.stdout.flush()
+    print(why, file=sys.stderr, flush=True)  # noqa: T201
+    os._exit(code)
+
+
+def call(blueprint: list[bytes]) -> list[bytes]:
+    """Call a remote function, and return its packed result."""
+    definition, arguments = unpacked_blueprint(Packed.of_list(blueprint))
+    function = loaded(definition)
+    try:
+        args, kwargs = unpack_arguments(arguments)
+        value = function(*args, **kwargs)
+        value = asyncio.run(value) if inspect.iscoroutine(value) else value
+        result = pack(value, f"the result of {function.__name__}")
+    except Exception as error:
+        error.add_note(CLASS_NOTE + task_error(error, "").exception)
+        raise
+    wait_for_some(result.refs, len(result.refs), None)
+    return resolved(result).as_list()

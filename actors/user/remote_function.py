@@ -1,0 +1,58 @@
+"""A function with `@actors.remote`. Each call is a job in a reused worker."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any, Generic, TypeVar
+
+from actors.core.python.loading import loading
+from actors.user.blueprint import Definition, packed_blueprint
+from actors.user.options import function_keys
+from actors.user.process import process
+from actors.user.ref import Ref
+from actors.user.values.packing import pack_arguments
+
+T = TypeVar("T")
+
+
+class RemoteFunction(Generic[T]):
+    """A function that runs as a job. `wrapped` is the undecorated function, for use in tests."""
+
+    is_remote_definition = True
+
+    def __init__(self, wrapped: Callable[..., T], given: dict[str, Any]) -> None:
+        if inspect.isgeneratorfunction(wrapped) or inspect.isasyncgenfunction(wrapped):
+            raise TypeError(
+                f"{wrapped.__name__} yields items, but a job has one result; return a list, or "
+                "make it a method of an actor"
+            )
+        self.wrapped = wrapped
+        self.given = given
+        self._keys = function_keys(given)
+        self._signature = inspect.signature(wrapped)
+        self.__doc__ = wrapped.__doc__
+        self.__name__ = wrapped.__name__
+
+    def options(self, **changes: Any) -> RemoteFunction[T]:
+        """Return the function with changed options. Raises TypeError for an unknown option."""
+        return RemoteFunction(self.wrapped, self.given | changes)
+
+    def remote(self, /, *args: Any, **kwargs: Any) -> Ref[T]:
+        """Submit a job that calls the function, once the refs among its arguments are done.
+
+        Raises TypeError if the function doesn't accept the arguments or something can't be sent,
+        and the errors of `Client.submit`.
+        """
+        loading.stop()
+        self._signature.bind(*args, **kwargs)
+        arguments = pack_arguments(args, kwargs, self.__name__)
+        blueprint = packed_blueprint(Definition.of(self.wrapped), arguments)
+        return process().call_function(self.__name__, self._keys, blueprint)
+
+    def __call__(self, *args: Any, **kwargs: Any) -> T:
+        """Raise an error that explains that the function must be called with `.remote()`."""
+        raise TypeError(f"call a remote function with {self.__name__}.remote(…)")
+
+    def __repr__(self) -> str:
+        return f"<remote function {self.__name__}>"
