@@ -2,29 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from actors.sent_code.code import Code, Step
-
-Index = Callable[["Node"], int]
-
-
-class Node:
-    """A step that doesn't have its index yet.
-
-    The nodes in `before` must precede it. Those in `after` complete it, as a function's globals do.
-    A node that `runs_code` waits until whatever it reaches is as complete as it can be, and that
-    includes the nodes in `rather_before`.
-    """
-
-    def __init__(self, name: str = "") -> None:
-        self.name = name
-        self.step: Callable[[Index], Step]
-        self.runs_code = False
-        self.has_state = False
-        self.before: list[Node] = []
-        self.rather_before: list[Node] = []
-        self.after: list[Node] = []
+from actors.sent_code.nodes import Node
 
 
 def in_order(result: Node) -> Code:

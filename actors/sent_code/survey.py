@@ -17,7 +17,8 @@ from actors.sent_code.data import CONTAINERS, SCALARS, contents_of, is_data, is_
 from actors.sent_code.imports import as_the_script_did, by_own_name, submodules
 from actors.sent_code.members import wrapped_by
 from actors.sent_code.needs import Needs, needs_of
-from actors.sent_code.ordering import Node, in_order, reached_from
+from actors.sent_code.nodes import Node, calling, leaf, tuple_of
+from actors.sent_code.ordering import in_order, reached_from
 from actors.sent_code.recipes import Recipe, recipe_for, recipe_for_class
 from actors.sent_code.results import changed_attributes, known_results
 from actors.sent_code.scopes import Scope
@@ -92,7 +93,7 @@ class Survey:
         if isinstance(thing, Recipe):
             return self._follow(Node(name), thing)
         if type(thing) is tuple:
-            return _items([self._part(name, each) for each in thing])
+            return tuple_of([self._part(name, each) for each in thing])
         return self._read(name, lambda: thing)
 
     def _code(self, name: str, thing: Any) -> Node | None:
@@ -107,8 +108,8 @@ class Survey:
         self._things[id(thing)] = thing, node
         if is_remote(thing):
             given = {key: self._part(f"{key} of {name}", each) for key, each in thing.given.items()}
-            decorator = _call(Node(), self._plain(code.Imported("actors", "remote")), **given)
-            return _call(node, decorator, self._part(name, thing.wrapped))
+            decorator = calling(Node(), self._plain(code.Imported("actors", "remote")), **given)
+            return calling(node, decorator, self._part(name, thing.wrapped))
         if self._decorated(node, thing) or self._member(node, thing):
             return node
         if isinstance(thing, type):
@@ -210,7 +211,7 @@ class Survey:
         }
         needs = needs_of(source, tuple(known))
         self._assigned |= needs.assigned
-        namespace = self._once(scope.namespace, lambda: _node(code.Namespace()))
+        namespace = self._once(scope.namespace, lambda: leaf(code.Namespace()))
         cells = {
             name: self._once(cell, self._new_cell)
             for name in needs.names
@@ -263,7 +264,7 @@ class Survey:
         key = id(namespace), name
         if key not in self._variables:
             node = self._variables[key] = Node(name)
-            owner = self._once(namespace, lambda: _node(code.Namespace()))
+            owner = self._once(namespace, lambda: leaf(code.Namespace()))
             value = self._read(name, partial(namespace.get, name, MISSING))
             node.before = [owner, value]
             node.step = lambda index: code.Bound(index(owner), name, index(value))
@@ -274,7 +275,7 @@ class Survey:
         if key not in self._variables:
             node = self._variables[key] = Node(name)
             owner, attribute = self._once(cell, self._new_cell), self._part("", "cell_contents")
-            _call(node, self._part("", setattr), owner, attribute, self._read(name, read))
+            calling(node, self._part("", setattr), owner, attribute, self._read(name, read))
         return self._variables[key]
 
     def _container(self, name: str, container: Any) -> Node:
@@ -290,26 +291,26 @@ class Survey:
         self.watch.equal(lambda: list(map(id, parts())))
         items = [self._part(f"an item of {name}", each) for each in kept]
         if cls is dict:
-            items = list(map(_items, zip(items, items[len(container) :], strict=False)))
+            items = list(map(tuple_of, zip(items, items[len(container) :], strict=False)))
         if cls in (tuple, frozenset):
-            return _call(node, self._part("", cls), _items(items))
+            return calling(node, self._part("", cls), tuple_of(items))
         fill = "__init__" if cls is list else "update"  # decorators may have added the same items
-        method = _call(Node(), self._part("", getattr), node, self._part("", fill))
-        node.after.append(_call(Node(), method, _items(items)))
-        return _call(node, self._part("", cls))
+        method = calling(Node(), self._part("", getattr), node, self._part("", fill))
+        node.after.append(calling(Node(), method, tuple_of(items)))
+        return calling(node, self._part("", cls))
 
     def _follow(self, node: Node, recipe: Recipe) -> Node:
         part = partial(self._part, f"a part of {node.name}")
         keywords = {name: part(each) for name, each in recipe.keywords.items()}
-        return _call(node, part(recipe.function), *map(part, recipe.arguments), **keywords)
+        return calling(node, part(recipe.function), *map(part, recipe.arguments), **keywords)
 
     def _set(self, owner: Node, name: str, value: Node) -> None:
         owner.after.append(
-            _call(Node(), self._part("", setattr), owner, self._part("", name), value)
+            calling(Node(), self._part("", setattr), owner, self._part("", name), value)
         )
 
     def _new_cell(self) -> Node:
-        return _call(Node(), self._plain(code.Imported("types", "CellType")))
+        return calling(Node(), self._plain(code.Imported("types", "CellType")))
 
     def _once(self, thing: Any, make: Callable[[], Node]) -> Node:
         if id(thing) not in self._things:
@@ -317,27 +318,4 @@ class Survey:
         return self._things[id(thing)][1]
 
     def _plain(self, step: code.Step) -> Node:
-        return self._steps.setdefault(step, _node(step))
-
-
-def _node(step: code.Step) -> Node:
-    node = Node()
-    node.step = lambda _: step
-    return node
-
-
-def _items(items: Any) -> Node:
-    node = Node()
-    node.before = list(items)
-    node.step = lambda index: code.Items(tuple(map(index, items)))
-    return node
-
-
-def _call(node: Node, function: Node, /, *arguments: Node, **keywords: Node) -> Node:
-    node.before = [function, *arguments, *keywords.values()]
-    node.step = lambda index: code.Called(
-        index(function),
-        tuple(map(index, arguments)),
-        tuple((name, index(each)) for name, each in keywords.items()),
-    )
-    return node
+        return self._steps.setdefault(step, leaf(step))

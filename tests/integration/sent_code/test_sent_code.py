@@ -277,6 +277,82 @@ def test_a_repeated_gathering_reuses_the_code_and_sees_changes(script):
     """) == ["True {'A': [1, 2]}", "{'A': [1, 2], 'B': [3]}", "{'B': [3]}"]
 
 
+def test_methods_behind_decorators_keep_their_variables(script):
+    assert script("""
+        import contextlib, functools
+        def loud(function):
+            def wrapper(*arguments):
+                return function(*arguments).upper()
+            return wrapper
+        def make(a, b, c, d, e):
+            class Thing:
+                @property
+                def first(self): return a
+                @functools.cached_property
+                def second(self): return b
+                @loud
+                def third(self): return c
+                @staticmethod
+                @contextlib.contextmanager
+                def fourth(): yield d
+                class Inner:
+                    def fifth(self): return e
+            return Thing
+        Thing = make(*"abcde")
+        class Outer:
+            class Error(Exception): pass
+            @classmethod
+            def name(cls): return cls.__name__
+        Error, name = Outer.Error, Outer.name
+        @loud
+        @functools.cache
+        def once(): return "x"
+        def plain(): return "y"
+        plain.note = 1
+        cached = functools.lru_cache(3)(plain)
+        def run():
+            it = Thing()
+            with it.fourth() as d:
+                print(it.first, it.second, it.third(), d, it.Inner().fifth())
+            size = cached.cache_info().maxsize
+            return Error is Outer.Error, name(), once(), cached(), size, plain.note
+        far(run)
+    """) == ["a b C d e", "(True, 'Outer', 'X', 'y', 3, 1)"]
+
+
+def test_a_class_body_finds_the_variables_of_a_running_function(script):
+    assert script("""
+        import threading
+        from dataclasses import dataclass, field
+        lock, WIDTH = threading.Lock, 1
+        def main():
+            size = 3
+            @dataclass
+            class Row:
+                cells: int = field(default=size)
+                lock = lock()
+                def get(self, *, width=WIDTH + 1):
+                    try:
+                        return unicode
+                    except NameError:
+                        return self.cells, width, self.lock.locked()
+            globals()["WIDTH"] = 5
+            far(Row, "it().get()")
+        main()
+    """) == ["(3, 2, False)"]
+
+
+def test_a_reloaded_module_sends_its_new_source(script, tmp_path):
+    assert script("""
+        import importlib, pathlib
+        for answer in (1, 22):
+            text = f"def make():\\n def get(): return {answer}\\n return get"
+            pathlib.Path("shop.py").write_text(text)
+            importlib.invalidate_caches()
+            far(importlib.reload(importlib.import_module("shop")).make())
+    """) == ["1", "22"]
+
+
 def test_what_cannot_be_sent_is_refused_by_name(script):
     lines = script("""
         double = lambda x: 2 * x
