@@ -151,8 +151,8 @@ class Survey:
         if not isinstance(thing, type | FunctionType):
             return None
         first, *path = thing.__qualname__.split(".")
-        owner = self._namespace.get(first)
-        found = owner = owner.wrapped if owner is not None and is_remote(owner) else owner
+        owner: Any = self._namespace.get(first)
+        found = owner = owner.wrapped if is_remote(owner) else owner
         for name in path:
             found = getattr(found, name, None)
         if not path or found is not thing:

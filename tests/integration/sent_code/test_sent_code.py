@@ -98,6 +98,8 @@ def test_a_class_brings_what_it_uses_and_nothing_else_runs_again(script):
 
 def test_defaults_and_attributes_keep_their_values(script):
     assert script("""
+        import datetime, linecache
+        linecache.lazycache("unread.py", globals())
         SIZE, NONE = 1, object()
         def noisy():
             print("computed")
@@ -105,6 +107,7 @@ def test_defaults_and_attributes_keep_their_values(script):
         class Model:
             rate = 0.1
             size = SIZE
+            day = datetime.date(2020, 1, SIZE)
             _seed = noisy()
             seen = []
             def get(self, size=SIZE, *, other=NONE):
@@ -115,8 +118,8 @@ def test_defaults_and_attributes_keep_their_values(script):
         packed(Model)
         Model.rate, Model.extra, Model.added = 0.5, (1,), added
         Model.seen.append(3)
-        far(Model, "*it().get(), it().added()")
-    """) == ["computed", "(1, True, 2, 1, 7, 0.5, [3], (1,))"]
+        far(Model, "*it().get(), it().added(), it.day.day")
+    """) == ["computed", "(1, True, 2, 1, 7, 0.5, [3], (1,), 1)"]
 
 
 def test_closures_keep_their_own_variables_and_share_them(script):
@@ -156,11 +159,13 @@ def test_a_table_of_functions_and_a_global_that_a_function_creates(script):
         class Double:
             pass
         def prepare():
-            global model
+            global model, json
+            import json
             model = 5
+        FIRST = (prepare,)
         def run():
-            prepare()
-            return sorted(STEPS), ORDER == [STEPS["Double"]], model
+            FIRST[0]()
+            return sorted(STEPS), ORDER == [STEPS["Double"]], json.loads(f"{model}")
         far(run)
     """) == ["(['Double', 'limit'], True, 5)"]
 
