@@ -358,6 +358,21 @@ def test_a_reloaded_module_sends_its_new_source(script, tmp_path):
     """) == ["1", "22"]
 
 
+def test_an_actor_class_is_recreated_with_its_options(script):
+    assert script("""
+        import actors as ray
+        @ray.remote(max_restarts=2)
+        class Worker:
+            def boss(self):
+                return Boss
+        @ray.remote
+        class Boss:
+            def describe(self):
+                return Worker.given, Worker.wrapped().boss().wrapped is type(self)
+        far(Boss, "it().describe()")
+    """) == ["({'max_restarts': 2}, True)"]
+
+
 def test_what_cannot_be_sent_is_refused_by_name(script):
     lines = script("""
         double = lambda x: 2 * x
