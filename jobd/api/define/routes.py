@@ -180,6 +180,8 @@ async def plan_definition(call: Call[PlanQuery, bytes]) -> Reply:
     defined = call.gateway.definitions.plan(request, _expected(call, request))
     effect = effect_of(call.gateway.view, request, defined)
     if effect.result == "unchanged" and not may_compare(call.principal, effect.after):
+        if refusal := foreign_project(call.gateway.view, request, [request.key]):
+            raise refusal  # as for any other value
         effect = replace(effect, result="updated")
     warnings += defined.warnings
     return Reply(replace(effect, warnings=places_of(warnings, _ignored(request))))

@@ -113,6 +113,15 @@ def test_later_steps_are_withheld_only_after_a_large_output_of_a_job_with_secret
         assert bool(row["results"]) != is_refused
 
 
+def test_a_step_is_withheld_after_one_large_output_among_several_tasks(node):
+    script = f"""if [ "$JOBD_TASK_INDEX" = 0 ]; then echo 7 >"$JOBD_OUTPUT"; else {LARGE}; fi"""
+    dump = {"type": "command", "shell": script, "environment": {"TOKEN": {"secret": "db"}}}
+    node.call("PUT", "/pipelines/tasks", {"name": "tasks", "jobs": {"dump": dump | {"tasks": 2}}})
+    run_id = node.call("POST", "/pipelines/tasks/trigger", {})["run_id"]
+    run = node.call("GET", f"/runs/{run_id}?wait=50s")
+    assert (run["state"], run["withheld"]) == ("succeeded", True)
+
+
 def leaks(client: NodeProcess, ids: list[str], *canaries: str) -> set[str]:
     """Return the operations that show a canary for some work, or in a list."""
     found = set()

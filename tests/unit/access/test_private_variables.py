@@ -206,6 +206,34 @@ def test_a_spec_is_shown_as_written_unless_it_has_values_to_hide(coop, trigger, 
     assert json.loads(coop.answer(operation, params, scope, query))["source"] == text
 
 
+def test_a_reader_gets_no_value_from_the_text_of_a_job(coop):
+    text = AS_TEXT % ("once", "type: command\ncmd: 'true'\nenvironment")
+    job_id = json.loads(coop.answer("submit_job", {}, "admin", body=text.encode()))["id"]
+    shown = coop.answer("get_job_source", {"id": job_id}, "read")
+    assert "PLAIN" in shown and CANARY not in shown
+
+
+def test_a_reader_previews_a_new_definition_as_new(coop):
+    body = json.dumps(JOB | {"name": "new", "trigger": "manual"}).encode()
+    preview = coop.answer("plan_definition", {"name": "new"}, "read", body=body)
+    assert json.loads(preview)["result"] == "created"
+
+
+def test_no_preview_from_another_project_confirms_a_guess(coop):
+    spec, path = JOB | {"name": "blog", "trigger": "manual"}, "/definitions/blog"
+    coop.call("PUT", f"{path}?file=a", spec, headers={"JobD-Project": "folder=/blog"})
+    shop, reader = {"JobD-Project": "folder=/shop"}, coop.do(coop.node.mint, "read")
+
+    def preview(token: str, guess: str) -> str:
+        guessed = spec | {"environment": VARIABLES | {"PLAIN": guess}}
+        answer = coop.api("POST", f"{path}/plan?file=a", guessed, token=token, headers=shop)
+        return answer.json["result" if answer.status == 200 else "detail"]
+
+    assert preview(coop.token, CANARY) == "unchanged"
+    assert "another project" in preview(coop.token, "parrot")
+    assert preview(reader, CANARY) == preview(reader, "parrot")
+
+
 def test_an_input_with_the_key_environment_is_no_variable(coop):
     data = {"environment": {"name": "staging"}}
     job_id = coop.call("POST", "/jobs", JOB | {"name": "deploy", "input": data})["id"]

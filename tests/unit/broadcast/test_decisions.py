@@ -399,3 +399,15 @@ def test_it_keeps_its_module_and_jobs_and_its_eviction_leaves_nothing(w: World) 
     assert not any(
         map(w.state.count, ("broadcast", "job", "spec", "output", "content", "reference"))
     )
+
+
+@pytest.mark.parametrize(
+    ("value", "is_withheld"),
+    [(1, False), ("x" * limits.INLINE_OUTPUT_BYTES, True), ({"jobd.file": "a"}, True)],
+    ids=["small", "large", "with a file"],
+)
+def test_one_unsearched_output_of_a_job_with_secrets_withholds_the_result(w, value, is_withheld):
+    w.begin({"environment": {"TOKEN": {"secret": "db"}}})
+    w.succeed("a", value)
+    w.succeed("b")
+    assert w.shown["withheld"] == is_withheld

@@ -137,9 +137,24 @@ def test_a_pattern_for_their_suffix_sends_credentials(top, name):
 @pytest.mark.parametrize(("count", "prompts"), [(4, 4), (5, 1)])
 def test_many_files_get_one_prompt(top, count, prompts):
     names, asked = [f"{n}_token.json" for n in range(count)], []
+    InDoubt(top, ["creds.json"]).settle(asked.append)
+    asked.clear()
     InDoubt(top, names).settle(asked.append)
     assert len(asked) == prompts
-    assert (top / ".jobdignore").read_text().splitlines() == [f"/{name}" for name in names]
+    lines = (top / ".jobdignore").read_text().splitlines()
+    assert lines == [f"/{name}" for name in ("creds.json", *names)]
+
+
+def test_the_name_of_your_current_folder_is_no_answer(tmp_path):
+    write(tmp_path / "secrets", {"creds.json": "1"})
+    with pytest.raises(Unanswered):
+        sent(tmp_path / "secrets")
+
+
+@needs_git
+def test_jobdignore_keeps_no_tracked_file_from_a_build(top):
+    commit(repository(top, {"creds.json": "1", ".jobdignore": "creds.json"}), ".")
+    assert "creds.json" in built(top)
 
 
 def test_an_answer_that_cannot_be_saved_is_an_error(top):

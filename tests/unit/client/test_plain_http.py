@@ -21,7 +21,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.tunnels import open_tunnel
 from jobd.discovery.choice import Given, discover
 from jobd.transport import http_connection
-from jobd.transport.failures import not_connected
+from jobd.transport.failures import Untrusted, not_connected
 from tests.support.jobctl import InProcess
 
 TOKEN, ID = "jobd_canary", "0" * 26
@@ -115,10 +115,26 @@ def test_the_same_holds_for_an_option_a_context_and_signing_in(far, capfdbinary)
     assert not any(TOKEN.encode() in request for request, _ in far.heard)
 
 
+@CLIENTS
+def test_no_request_follows_a_failed_check_of_the_listener(far, monkeypatch, client):
+    def refuse(place, token):
+        raise Untrusted("another process is listening there", maybe_executed=False)
+
+    monkeypatch.setenv("JOBD_URL", f"http://{far.place}")
+    monkeypatch.setattr(http_connection, "check_listener", refuse)
+    with pytest.raises(JobdError, match="another process"):
+        use(client)
+    assert not any(TOKEN.encode() in request for request, _ in far.heard)
+
+
 def test_signing_in_refuses_plain_http(far, capfdbinary):
     for urls in (f"http://{far.place}", f"https://{far.place},http://{far.place}"):
         assert "https:// address" in InProcess(capfdbinary)("login", "--sso", urls, code=64).err
     assert not far.heard
+
+
+def test_plain_http_is_no_remedy_for_a_refused_connection():
+    assert "http://" not in not_connected(f"https://{HOST}", ConnectionRefusedError()).remedy
 
 
 @pytest.mark.parametrize(("ca", "is_invite"), [("pinned", False), ("", True)])

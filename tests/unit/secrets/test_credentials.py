@@ -75,6 +75,7 @@ def test_an_ordinary_value_is_no_credential(variable):
 
 def test_the_password_of_a_url_counts_by_itself_unless_it_is_short():
     assert RANDOM in credentials_in({"URL": f"postgres://me:{RANDOM}@db"})
+    assert RANDOM[:12] in credentials_in({"URL": f"postgres://me:{RANDOM[:12]}@db"})
     assert "postgres" not in credentials_in({"URL": "postgres://me:postgres@db"})
 
 
@@ -82,6 +83,7 @@ def test_only_the_credentials_in_a_key_file_are_masked_by_themselves():
     public = {
         "client_email": "uploader@my-shop-project.iam.example.org",
         "token_uri": "https://oauth2.example.org/token",
+        "client_id": f"{RANDOM}.apps.example.org",
         "tenant": "3f2504e0-4f89-11d3-9a0c-0305e82c3301",
     }
     private = {"client_secret": "correct-horse", "other": RANDOM}
