@@ -18,7 +18,7 @@ from actors.core.spec.registration import RegistrationSpec, parse_registration
 from actors.core.spec.trigger_document import parse_trigger
 from actors.core.store.txn import Txn
 from actors.core.trigger import SearchResult, fire
-from actors.errors import Conflict, InvalidSpec, TooLarge
+from actors.errors import Conflict, InvalidSpec, NotFound, TooLarge
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.event import EventDraft
@@ -156,6 +156,11 @@ def test_any_project_may_replace_one_that_has_finished() -> None:
     given.fire()
     given.commit(given.register(job=script(given, "shop", "2"), **EVENTS))
     assert given.register(job=script(given, "shop", "3"), **EVENTS)
+
+
+def test_an_unknown_job_registers_nothing() -> None:
+    with pytest.raises(NotFound):
+        Scripts().register(job=make_id(1, next(IDS)), **CRON)
 
 
 def test_another_token_takes_it_over() -> None:

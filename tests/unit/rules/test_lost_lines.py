@@ -5,10 +5,14 @@ from __future__ import annotations
 import pytest
 
 from actors.core.job import Ending, due
+from actors.core.job.attempt.launch import ending
 from actors.core.supervisor.log_record import MISSING, SUPERVISOR
+from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import Incomplete, NodeUnreachable
 from actors.model import keys
+from actors.model.spec import JobSpec
 from jobd.api.gateway.reads import Reads
+from jobd.cli.jobs.log_copy import LogCopy
 from jobd.client import Client, LogLine
 
 JOB = {"name": "j", "type": "command", "cmd": "true", "retry": {"max_attempts": 2, "delay": "0s"}}
@@ -33,8 +37,8 @@ class Logged:
         records[:] = [each for each in records if each.data != b"lost\n"]
 
     def end(self, code=0, **more):
-        ending = Ending("failed" if code else "succeeded", "exit", exit_code=code, **more)
-        self.served.do(self.node.end, self.attempt, ending)
+        end = Ending("failed" if code else "succeeded", "exit", exit_code=code, **more)
+        self.served.do(self.node.end, self.attempt, end)
 
     def retry(self):
         self.end(code=1)
@@ -109,6 +113,17 @@ def test_a_loss_before_the_lines_that_you_ask_for_does_not_count(job, follow):
     assert job.read(since="1h", follow=follow) == (["c", "d"], False)
     assert job.logs("--tail", "4", follow=follow, code=66) == ["b", "c", "d"]
     assert job.logs("--since", "3h", follow=follow, code=66) == ["a", "b", "c", "d"]
+
+
+@WAYS
+def test_a_loss_behind_the_last_older_line_counts(job, follow):
+    job.write("a")
+    job.node.clock.time_ms += HOUR_MS
+    job.write("b")
+    job.node.clock.time_ms += HOUR_MS
+    job.write("marker", "c")
+    job.end()
+    assert job.logs("--since", "1h", follow=follow, code=66) == ["b", "c"]
 
 
 def test_dropped_redraws_do_not_change_the_last_lines(job):
@@ -188,4 +203,19 @@ class TestRun:
     def test_an_earlier_attempt_does_not_count(self, job, jobctl, away):
         job.retry()
         job.end()
-        assert "[incomplete_log]" in jobctl(*self.LINE, "--", "true", code=0).err
+        said = jobctl(*self.LINE, "--", "true", code=0).err
+        assert "[incomplete_log]" in said and "attempt 1: " in said
+
+
+@pytest.mark.parametrize(("losses", "lacks"), [([], False), ([0], False), ([0, 1], True)])
+def test_in_a_fan_out_only_the_last_attempt_of_each_task_counts(losses, lacks):
+    copy = LogCopy("01kb7x3m9q5t2v8w4y6z0a1c2d", lambda _: None)
+    for task in losses:
+        copy.event("gap", {"task": task, "attempt": 1})
+    copy.event("log", {"task": 0, "attempt": 2})
+    assert copy.lacks_result({"tasks": 2, "attempt": 0}) == lacks
+
+
+def test_an_exit_says_how_many_lines_its_log_has():
+    exited = ExitRecord(reason="exit", code=0, log_seq=3)
+    assert ending(exited, JobSpec(name="j", type="command"), None).log_lines == 3

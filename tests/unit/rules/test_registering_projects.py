@@ -120,6 +120,21 @@ def test_a_named_set_is_one_project(desk):
     assert "another project, the set blog;" in refusal.json["detail"]
 
 
+def test_the_flag_module_names_a_script_too(desk):
+    assert desk.may_register(desk.run("blog/index.js"))
+    desk.edit("shop/index.js")
+    desk.jobctl("run", "-d", "-t", "js", "--module", "shop/index.js", code=0)
+    assert not desk.may_register(desk.newest())
+
+
+def test_a_printed_spec_has_the_project_of_its_file(desk):
+    first = desk.run("blog/index.js")
+    assert desk.may_register(first)
+    assert not desk.may_register(
+        desk.send("shop", "job", "create", spec=f"{SPEC}labels: {{jobd.copy_of: {first}}}")
+    )
+
+
 def test_a_stored_module_has_no_project(desk, monkeypatch):
     for folder in ("here", "there"):
         desk.edit(f"{folder}/src/index.js")
