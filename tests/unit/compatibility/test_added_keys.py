@@ -215,6 +215,18 @@ def test_status_checks_every_definition(served):
     assert "refuse" not in listed(served)[0]
 
 
+def test_status_checks_only_earlier_work_and_each_edit_of_it(served):
+    set_level(served, DEFAULTS_SCHEMA)
+    save_mistake(served, JOB)
+    assert not listed(served)
+    set_level(served, DEFAULTS_SCHEMA)
+    assert "refuse to save schedule/n;" in listed(served)[0]
+    mended = served.api("PUT", "/schedules/n", JOB | {"name": "n", "trigger": {"cron": "@daily"}})
+    assert mended.status == 200
+    set_level(served, DEFAULTS_SCHEMA)
+    assert not listed(served)
+
+
 def test_status_names_refused_work_that_has_no_added_keys(served):
     set_level(served, BEFORE)
     save_mistake(served, {"type": "js", "code": "1"})

@@ -301,3 +301,19 @@ def test_jobd_calls_main_if_run_is_its_helper(export, first):
 def test_main_may_be_a_helper_of_run(start):
     result = ran(f"function main() {{ console.log('once') }}\nfunction run() {{ main() }}\n{start}")
     assert (result.end.how, result.log) == ("done", "once\n")
+
+
+@pytest.mark.parametrize(
+    ("code", "given"),
+    [
+        ("function run() { return 1 } function main() { return 2 }", {}),
+        ("function run() { main(); return 1 } function main() { return 2 } run()", {}),
+        (
+            "function run() { return 1 } function main() { return run() + 1 }",
+            {"callsUnclearEntry": True},
+        ),
+    ],
+    ids=["neither is used", "both are used", "unclear_entry is ignored"],
+)
+def test_otherwise_run_comes_before_main(code, given):
+    assert ran(code, **given).output == 1

@@ -59,6 +59,7 @@ def test_an_installation_records_the_names_of_its_own_sources(tmp_path):
         "sdists-v1/pypi/native/1.0/a/settings/native-1.0-py3-none-any.whl": "",
         "sdists-v1/pypi/native/1.0/a/src/vendored/src/setup.py": "'LR'",
         "sdists-v1/pypi/native/1.0/a/src/vendored/native-1.0-py3-none-any.whl": "",
+        "sdists-v1/pypi/unbuilt/1.0/a/src/setup.py": "'LR'",
         "sdists-v1/pypi/native/1.0.1/a/src/setup.py": "'LR'",
         "sdists-v1/pypi/native/1.0.1/a/native-1.0.1-py3-none-any.whl": "",
         "git-v1/checkouts/a/1234567/inner/setup.py": "'COLOR'",
@@ -69,6 +70,7 @@ def test_an_installation_records_the_names_of_its_own_sources(tmp_path):
     (first.path / READY).touch()
     os.utime(first.path / READY, (1, 1))
     assert chosen(tmp_path, LR="1") == first
+    assert (first.path / READY).stat().st_mtime == 1
     variant = chosen(tmp_path, FLAVOR="mint", COLOR="red", LR="1")
     assert variant.path != first.path
     assert variant.variables.keys() & {"FLAVOR", "COLOR", "LR"} == {"FLAVOR", "COLOR"}

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
+from actors import addresses
+from actors.core.job import Ending
 from actors.errors import Incomplete, NodeUnreachable
+from actors.files.keeper import FileKeeper
 from actors.model.codec import SCHEMA
 from jobd.api.gateway.reads import Reads
 from tests.unit.rules import scenes
@@ -35,6 +40,24 @@ def test_a_comparison_that_lacks_rows(desk):
 
 def test_a_dataset_that_lacks_tasks(desk):
     assert error_of(desk, scenes.incomplete_dataset(desk)[1]).result.files == 1
+
+
+def test_a_dataset_may_lack_tasks_if_its_job_has_succeeded(desk):
+    node = desk.node
+    keeper = partial(FileKeeper, node.host, node.state, node.peers, node.files)
+    desk.served.do(node.host.spawn, keeper, addresses.FILES)
+    job_id = desk.leave("a", tasks=2, min_success=1)
+    desk.served.do(lambda: node.end(node.start(job_id, 1), Ending("failed", "exit", 1)))
+    desk.served.do(settle, node)
+    with desk.client() as client:
+        assert client.datasets.create("d", job_id).missing_tasks
+
+
+def test_a_dataset_of_one_task_is_whole_even_if_its_job_has_failed(desk):
+    scenes.incomplete_dataset(desk)
+    with desk.client() as client:
+        (job,) = client.list_jobs()
+        assert client.datasets.create("d", job.id, task=0).files == 1
 
 
 def test_metrics_that_lack_an_attempt(desk, monkeypatch):

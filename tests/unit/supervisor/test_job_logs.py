@@ -330,4 +330,5 @@ def test_an_end_that_a_full_disk_has_lost_is_marked(tmp_path: Path, has_room_aga
     logs.archive(key("j"), 0, writer.chunks.next_seq)
     page = logs.read(key("j"), stream=STDOUT)
     assert ([each.data for each in page.records], page.gaps) == ([b"kept\n"], [(1, 2)])
+    assert page.next_seq == 2
     logs.close()
