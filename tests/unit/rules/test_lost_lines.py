@@ -135,6 +135,7 @@ def test_dropped_redraws_do_not_change_the_last_lines(job):
 def test_a_log_that_was_deleted_early_differs_from_an_empty_one(served, jobctl, job, follow):
     job.write("a", "b")
     job.end(log_lines=2)
+    assert job.logs(follow=follow, code=0) == ["a", "b"]
     job.node.clock.time_ms += 2 * HOUR_MS
     job.node.logs.delete(job.id)
     assert job.logs(follow=follow, code=66) == job.logs("--tail", "1", follow=follow, code=66) == []
