@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from actors.errors import Incomplete
 from jobd.client import Client, Gap
 from jobd.client.operation import mint_key
 from tests.cluster.cluster import DEFAULTS, Cluster, ClusterNode, running
@@ -297,8 +298,10 @@ def test_the_log_of_a_dead_node_is_missed_by_name(cluster: Cluster) -> None:
     with pytest.raises(Refused, match=dead):
         cluster.nodes[0].logs(job_id)
     with Client(cluster.nodes[0].at["cluster"], token=cluster.token) as client:
-        (gap,) = list(client.logs(job_id, follow=True))
-        assert gap.what["node"] == dead  # type: ignore[union-attr]
+        items = client.logs(job_id, follow=True)
+        assert next(items).what["node"] == dead  # type: ignore[union-attr]
+        with pytest.raises(Incomplete):
+            next(items)
     cluster.recover()
     assert until(lambda: texts(cluster.nodes[0], job_id)) == "lost\n"
 
