@@ -18,7 +18,7 @@ from actors.errors import JobdError
 from jobd.api.base.audit import Origin
 from jobd.api.routing.call import Reply, Stream
 from jobd.api.routing.principal import Principal
-from jobd.api.routing.route import Request, Route, encode_value, perform
+from jobd.api.routing.route import WEBSOCKET, Request, Route, encode_value, perform
 from jobd.api.table import ROUTES
 from tests.unit.access.narrow import Shop
 from tests.unit.memory.topics import topics_of
@@ -47,7 +47,12 @@ AS_TEXT = f"""\
 name: %s
 %s: {{PLAIN: {CANARY}}}
 """
-READS = [route for route in ROUTES if route.method == "GET" and route.scope == "read"]
+# A tunnel carries only what the job itself sends.
+READS = [
+    route
+    for route in ROUTES
+    if route.method == "GET" and route.scope == "read" and route.produces != WEBSOCKET
+]
 # These routes return only files that a job has written or a person has pushed. The node has none.
 WITHOUT_SUBJECT = {
     *("get_output", "get_artifact", "list_job_files", "get_job_file", "get_job_archive"),

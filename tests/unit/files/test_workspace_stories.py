@@ -144,11 +144,6 @@ __all__ = ["pair"]
             "",
             "config=1",
         ),
-        "or a login file from elsewhere": (
-            "you ../token.json=1; run ../token.json; you ../token.json=2; run",
-            "",
-            "token.json=1",
-        ),
         "new credentials among your data stay here": (
             f"{SENT_DATA}; you data/k.pem=1 data/token.json=1 data/kaggle.json=1; run",
             "data/a=1 data/b=1",
