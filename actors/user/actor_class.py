@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, Final, Generic, TypeVar, overload
 
 import msgspec
 
 from actors.core.python.loading import loading
+from actors.sent_code.gathering import keep_source
 from actors.user.blueprint import Definition, Description, packed_blueprint
 from actors.user.handle import ActorHandle
 from actors.user.method import methods_of, waits
@@ -18,6 +19,7 @@ from actors.user.remote_function import RemoteFunction
 from actors.user.values.packing import pack_arguments
 
 T = TypeVar("T")
+_ASYNC_CALLS: Final = 1000  # that an actor with `async` methods runs at once, as in Ray
 
 
 class ActorClass(Generic[T]):
@@ -38,7 +40,8 @@ class ActorClass(Generic[T]):
 
     def _choose(self, given: dict[str, Any]) -> None:
         self.given = given
-        options = self._options = Options.of(given)
+        defaults = {"max_concurrency": _ASYNC_CALLS} if self._description.is_async else {}
+        options = self._options = Options.of(defaults | given)
         shared = ("name", "max_concurrency", "max_restarts", "max_task_retries")
         self._description = msgspec.structs.replace(
             self._description, **{key: getattr(options, key) for key in shared}
@@ -98,8 +101,7 @@ def remote(wrapped: Any = None, /, **options: Any) -> Any:
     """
     if wrapped is None:
         return lambda decorated: remote(decorated, **options)
-    if isinstance(wrapped, type):
-        return ActorClass(wrapped, options)
-    if not inspect.isfunction(inspect.unwrap(wrapped)):
+    if not (isinstance(wrapped, type) or inspect.isfunction(inspect.unwrap(wrapped))):
         raise TypeError(f"@remote is for a class, or a function from `def`, not {wrapped!r}")
-    return RemoteFunction(wrapped, options)
+    keep_source(wrapped)  # you may edit the script while it runs
+    return (ActorClass if isinstance(wrapped, type) else RemoteFunction)(wrapped, options)

@@ -10,6 +10,8 @@ token of the process that makes the call.
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Callable
 from typing import Any, Protocol
 
 import msgspec
@@ -47,8 +49,8 @@ class _Target:
         self.address = address
         self.is_only_way = False
 
-    def __del__(self) -> None:
-        if self.is_only_way:
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if self.is_only_way and not is_finalizing():
             self.caller.release(self.address)
 
 
@@ -106,16 +108,23 @@ class RemoteMethod:
         TypeError or TooLarge for an argument that can't be sent.
         """
         method, target = self._method, self._target
+        if len(args) > method.most or (len(args) < method.least and not kwargs):
+            few, count = len(args) < method.least, len(args)
+            wanted = f"at least {method.least}" if few else f"at most {method.most}"
+            raise TypeError(f"{method.name} takes {wanted} arguments, but got {count}")
         arguments = pack_arguments(args, kwargs, method.name)
         if method.streams:
             return target.caller.stream(target.address, method.name, arguments)
-        return target.caller.call(target.address, method.name, arguments, self._timeout_s)
+        ref = target.caller.call(target.address, method.name, arguments, self._timeout_s)
+        return ref if method.num_returns == 1 else ref._split(method.num_returns)
 
-    def options(self, *, timeout: float) -> RemoteMethod:
-        """Return the method with a deadline for its calls, in seconds."""
-        if self._method.streams:
-            raise TypeError(f"{self._method.name} yields items, and a stream can't have a timeout")
-        return RemoteMethod(self._target, self._method, timeout)
+    def options(self, *, timeout: float | None = None, num_returns: int = 0) -> RemoteMethod:
+        """Return the method with a deadline for its calls in seconds, or with several results."""
+        method = self._method
+        if method.streams:
+            raise TypeError(f"{method.name} yields items, and a stream has no options")
+        method = msgspec.structs.replace(method, num_returns=num_returns or method.num_returns)
+        return RemoteMethod(self._target, method, self._timeout_s if timeout is None else timeout)
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
         """Raise an error that explains that the method must be called with `.remote()`."""

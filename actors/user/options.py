@@ -17,12 +17,14 @@ _JOB_KEYS: Final = (
     *("description", "labels", "notify", "ignore", "timeout", "schedule_timeout", "kill_grace"),
 )
 _RESOURCES: Final = {"num_cpus": "cpu", "num_gpus": "gpu", "memory": "memory"}  # Ray's names
-_OF_FUNCTIONS: Final = ("name", "max_retries", "retry", "retry_for", "idempotent", "concurrency")
+_OF_FUNCTIONS: Final = (
+    *("name", "num_returns", "max_retries"),
+    *("retry", "retry_for", "idempotent", "concurrency"),
+)
 _ELSEWHERE: Final = {
     "max_pending": "remove it, because a caller now keeps its calls until there is room",
     "runtime_env": "use `dependencies`, `environment` and `project`",
     "scheduling_strategy": "use `placement`",
-    "num_returns": "return a tuple, and split it with `ref.map`",
     "retry_exceptions": "use `retry` and `retry_for`",
 }
 

@@ -14,9 +14,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
 from actors.errors import AskTimeout, InvalidInput
-from actors.runtime.engine.future import GetTimeout
 from actors.user.handle import ActorHandle
-from actors.user.ref import Ref, wait_for_some
+from actors.user.ref import Ref, RefTimeout, wait_for_some
 
 T = TypeVar("T")
 V = TypeVar("V")
@@ -60,7 +59,7 @@ class _Task:
 
 
 class ActorPool:
-    """A fixed group of actors, in any processes. Use a pool from one thread at a time.
+    """A group of actors, in any processes. Use a pool from one thread at a time.
 
     Each method takes a `function(actor, value)` that makes one call and returns its Ref. Raises
     InvalidInput without actors.
@@ -104,6 +103,20 @@ class ActorPool:
         """Like `get_next`, for whichever submitted call finishes first."""
         return self._next(self._submitted, timeout, in_order=False).get()
 
+    def has_free(self) -> bool:
+        """Return whether an actor is idle."""
+        self._hand_out()
+        return bool(self._idle)
+
+    def pop_idle(self) -> ActorHandle | None:
+        """Remove an idle actor from the pool and return it, or return None."""
+        return self._idle.pop() if self.has_free() else None
+
+    def push(self, actor: ActorHandle) -> None:
+        """Add an actor to the pool."""
+        self._idle.append(actor)
+        self._hand_out()
+
     def _add(self, function: Callable[..., Any], values: Iterable[Any], batch: _Batch) -> _Batch:
         for task in [_Task(function, value, batch) for value in values]:
             batch.unread[task] = None
@@ -126,11 +139,13 @@ class ActorPool:
             self._hand_out()
             if (ref := batch.take(in_order=in_order)) is not None:
                 return ref
+            if not self._running:
+                raise InvalidInput("the pool has no actor left", remedy="Add one with `push`.")
             left_s = None if timeout_s is None else began_s + timeout_s - time.monotonic()
             try:
                 wait_for_some([ref for _, ref in self._running.values()], 1, left_s)
             except AskTimeout:
-                raise GetTimeout(f"the pool has no result after {timeout_s} s") from None
+                raise RefTimeout(f"the pool has no result after {timeout_s} s") from None
 
     def _hand_out(self) -> None:
         """Note the calls that have finished, and give each free actor its next call."""

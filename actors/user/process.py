@@ -49,7 +49,7 @@ from actors.user.options import Options
 from actors.user.ref import Ref, refuse_on_the_loop, wait_for_some
 from actors.user.results import Results
 from actors.user.sharing.connection import Connection
-from actors.user.sharing.names import Key, Names
+from actors.user.sharing.names import Key, Names, NameTaken
 from actors.user.unread import log_unread
 from actors.user.values.packed import Packed
 from actors.user.values.packing import pack_arguments, resolved
@@ -133,7 +133,10 @@ class Process:
     def create(self, description: Description, options: Options, blueprint: Packed) -> ActorHandle:
         """Create an actor. Unless it has a name, it ends with its handle."""
         create = self.create_here if self.owner is None else self.owner.create
-        handle = create(description, options, blueprint)
+        try:
+            handle = create(description, options, blueprint)
+        except Conflict as error:
+            raise NameTaken(error.message, remedy=error.remedy) from None
         handle._target.is_only_way = not options.name
         return handle
 

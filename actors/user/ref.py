@@ -15,7 +15,9 @@ import contextlib
 import time
 from _thread import allocate_lock
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Sequence, Sized
+from concurrent.futures import Future, InvalidStateError
+from functools import partial
 from threading import Thread, get_ident
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -33,6 +35,10 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 M = TypeVar("M")
 _INTERESTED: Final[set[_Gate]] = set()  # who wants to know at once when a ref fails
+
+
+class RefTimeout(GetTimeout, TimeoutError):
+    """The time limit of a wait for a ref has passed."""
 
 
 class Ref(LoopFuture[T]):
@@ -95,6 +101,35 @@ class Ref(LoopFuture[T]):
         if self._unread is not None:
             self._unread.read()
         return self._error
+
+    def value(self) -> T | None:
+        """Return the call's value, or None if it failed or isn't done."""
+        return self._result() if self.done and self._error is None else None
+
+    def future(self) -> Future[T]:
+        """Return the result as a future for `concurrent.futures`."""
+        future: Future[T] = Future()
+        future.set_running_or_notify_cancel()
+
+        def finish() -> None:
+            with contextlib.suppress(InvalidStateError):  # a callback may be called twice
+                try:
+                    future.set_result(self._result())
+                except Exception as error:
+                    future.set_exception(error)
+
+        self.add_done_callback(finish)
+        return future
+
+    def _split(self, count: int) -> list[Ref[Any]]:
+        """Return a ref for each part of a result."""
+
+        def part(at: int, parts: Any) -> Any:
+            if not isinstance(parts, Sized) or len(parts) != count:
+                raise ValueError(f"num_returns is {count}, but the result has no {count} parts")
+            return list(parts)[at]  # type: ignore[call-overload]
+
+        return [self.map(partial(part, at)) for at in range(count)]
 
     def _as_ref(self) -> Ref[T]:
         """Mark the objects that stand for a future value. A job's call has this method too."""
@@ -171,7 +206,7 @@ class _Gate:
         if self._timeout_s is not None:
             left_s = max(0.0, self._end_s - time.monotonic())
         if not self._lock.acquire(timeout=left_s):
-            raise GetTimeout(f"no response within {self._timeout_s} s")
+            raise RefTimeout(f"no response within {self._timeout_s} s")
 
 
 def wait_for_all(refs: Sequence[Ref[Any]], timeout_s: float | None) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar, cast
 
 from actors.core.python.loading import loading
 from actors.user.blueprint import Definition, packed_blueprint
@@ -30,6 +30,7 @@ class RemoteFunction(Generic[T]):
         self.wrapped = wrapped
         self.given = given
         self._keys = function_keys(given)
+        self._num_returns: int = self._keys.pop("num_returns", 1)
         self._signature = inspect.signature(wrapped)
         self.__doc__ = wrapped.__doc__
         self.__name__ = wrapped.__name__
@@ -48,7 +49,8 @@ class RemoteFunction(Generic[T]):
         self._signature.bind(*args, **kwargs)
         arguments = pack_arguments(args, kwargs, self.__name__)
         blueprint = packed_blueprint(Definition.of(self.wrapped), arguments)
-        return process().call_function(self.__name__, self._keys, blueprint)
+        ref = process().call_function(self.__name__, self._keys, blueprint)
+        return ref if self._num_returns == 1 else cast("Ref[T]", ref._split(self._num_returns))
 
     def __call__(self, *args: Any, **kwargs: Any) -> T:
         """Raise an error that explains that the function must be called with `.remote()`."""

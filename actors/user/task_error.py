@@ -11,7 +11,7 @@ import traceback
 from typing import Final
 
 from actors.errors import JobdError, TaskError
-from actors.user.values.kinds import loaded_class, name_of
+from actors.user.values.classes import loaded_class, name_of
 
 CLASS_NOTE: Final = "Its class is "  # in the log of a remote function, below its traceback
 _TRACEBACK_CHARACTERS: Final = 16_384  # the end of it says most

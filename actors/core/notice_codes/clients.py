@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 CODES: Final[dict[str, str]] = {
+    "actor_waits": ("An actor's job is still queued after five seconds, so its calls wait."),
     "autocommit_off": (
         "Django's autocommit is off, so a task is submitted before its transaction has committed."
     ),

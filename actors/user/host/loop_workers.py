@@ -2,10 +2,11 @@
 
 Thousands of these actors share one thread, so their methods must never block it. Code that computes
 for long or waits without `await` belongs in a class with plain methods. Invariants:
-- At most `max_concurrency` calls run at once. With the default of 1, a call starts only after the
-  previous one has finished, even if that one is awaiting something (like turns in Orleans).
+- At most `max_concurrency` calls run at once. With 1, a call starts only after the previous one has
+  finished, even if that one is awaiting something.
 - A task runs calls until none are waiting, so an idle actor has no task and a busy one doesn't
-  create a task per call. The task yields to others after `CALLS_PER_TURN` calls.
+  create a task per call. One spare task takes over if a call awaits. A task yields to others
+  after `MESSAGES_PER_TURN` calls.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ class LoopWorkers(Workers):
         super().__post_init__()
         self._running: dict[asyncio.Task[None], Letter | None] = {}
         self._cancelled: set[Letter] = set()
+        self._has_spare = False  # a task that hasn't begun
 
     @property
     def is_busy(self) -> bool:
@@ -49,11 +51,11 @@ class LoopWorkers(Workers):
 
     def wake(self) -> None:
         """Start a task for a call that has come, unless all are at work."""
-        if not self._is_made or self._is_ended or not self._calls:
+        if self._has_spare or not self._is_made or self._is_ended or not self._calls:
             return
         if len(self._running) < self._description.max_concurrency:
             task = asyncio.get_running_loop().create_task(self._serve())
-            self._running[task] = None
+            self._running[task], self._has_spare = None, True
 
     def cancel(self, number: int) -> Fate:
         """Cancel the coroutine of a call."""
@@ -77,10 +79,12 @@ class LoopWorkers(Workers):
     async def _serve(self) -> None:
         task = cast("asyncio.Task[None]", asyncio.current_task())
         calls, running = self._calls, self._running
-        left = MESSAGES_PER_TURN
+        left, self._has_spare = MESSAGES_PER_TURN, False
         try:
             while calls and not self._is_ended:
                 letter = running[task] = calls.popleft()
+                if calls and not self._has_spare:
+                    self.wake()
                 await self._run(letter)
                 if self._is_ended:
                     return

@@ -49,6 +49,10 @@ class NoSuchActor(NotFound, ValueError):
     """No actor has that name. Programs for Ray catch ValueError."""
 
 
+class NameTaken(Conflict, ValueError):
+    """Another actor has that name."""
+
+
 class Names:
     """The named child actors of one process."""
 

@@ -1,7 +1,7 @@
 """Split each kind of value that msgpack lacks into parts, and put it together again.
 
 A sender only names the class of a record or an enum. The receiver uses that class if it has loaded
-it, and imports nothing on the sender's behalf.
+it, and else a stand-in with the same fields. It imports nothing on the sender's behalf.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ import collections
 import dataclasses
 import datetime
 import enum
+import importlib.util
 import io
-import sys
 from collections.abc import Callable
 from importlib import import_module
 from pathlib import Path, PurePath
@@ -22,7 +22,8 @@ import msgspec
 from actors import limits
 from actors.core.python.plain_json import is_scalar, number_of
 from actors.core.python.tags import kind_of
-from actors.errors import InvalidInput, TooLarge
+from actors.errors import TooLarge
+from actors.user.values.classes import enum_class, loaded_class, name_of, record_class
 
 _COLLECTIONS: Final[dict[str, Callable[[Any], Any]]] = {
     "tuple": tuple,
@@ -70,11 +71,11 @@ def parts_of(value: Any) -> tuple[Any, ...]:
     if kind := kind_of(cls):
         return _parts_for_jobs(kind, value)
     if is_scalar(value):
-        return "", number_of(value)
+        return "scalar", value.dtype.str, number_of(value)
     if isinstance(value, enum.Enum):
-        return "enum", name_of(cls), value.value
+        return "enum", name_of(cls), value.name, value.value
     if (fields := _fields_of(value)) is not None:
-        return "record", name_of(cls), fields
+        return "record", name_of(cls), isinstance(value, tuple), fields
     if _TEXTS.get(name) == cls.__module__:
         return "text", name, str(value)
     return _standard_parts(value)
@@ -172,8 +173,13 @@ def _handle(*parts: Any) -> Any:
     return process().received_handle(*parts)
 
 
-def _record(name: str, fields: dict[str, Any]) -> Any:
-    cls: Any = _needed_class(name)
+def _scalar(dtype: str, number: float) -> Any:
+    has_numpy = importlib.util.find_spec("numpy") is not None
+    return import_module("numpy").dtype(dtype).type(number) if has_numpy else number
+
+
+def _record(name: str, is_tuple: bool, fields: dict[str, Any]) -> Any:
+    cls: Any = loaded_class(name) or record_class(name, tuple(fields), is_tuple=is_tuple)
     if hasattr(cls, "__dataclass_fields__"):  # its `__post_init__` has run in the sender
         record = object.__new__(cls)
         for key, value in fields.items():
@@ -184,33 +190,11 @@ def _record(name: str, fields: dict[str, Any]) -> Any:
     return cls.model_construct(**fields)
 
 
-def _member(name: str, value: Any) -> enum.Enum:
-    if not issubclass(cls := _needed_class(name), enum.Enum):
+def _member(name: str, member: str | None, value: Any) -> enum.Enum:
+    cls = loaded_class(name) or enum_class(name, member or "flags", value)
+    if not issubclass(cls, enum.Enum):
         raise TypeError(f"{name} is not an enum")
     return cls(value)
-
-
-def _needed_class(name: str) -> type:
-    if (cls := loaded_class(name)) is None:
-        raise InvalidInput(
-            f"a value has the class {name.replace(':', '.')}, which its receiver hasn't loaded",
-            remedy="Import the class there, or name it in the annotation of the method.",
-        )
-    return cls
-
-
-def name_of(cls: type) -> str:
-    """Return the name by which another process finds a class."""
-    return f"{cls.__module__}:{cls.__qualname__}"
-
-
-def loaded_class(name: str) -> type | None:
-    """Return the class of a name, if this process has loaded it."""
-    module, _, path = name.partition(":")
-    found: Any = sys.modules.get(module)
-    for part in path.split("."):
-        found = getattr(found, "__dict__", {}).get(part)
-    return found if isinstance(found, type) else None
 
 
 _READERS: Final[dict[str, Callable[..., Any]]] = {
@@ -225,6 +209,7 @@ _READERS: Final[dict[str, Callable[..., Any]]] = {
     "path": Path,
     "range": range,
     "record": _record,
+    "scalar": _scalar,
     "tagged": _tagged,
     "text": lambda name, text: getattr(import_module(_TEXTS[name]), name)(text),
     "time": datetime.time.fromisoformat,

@@ -24,18 +24,18 @@ TWINS = Path(__file__).with_name("twins")
 PROGRAMS = sorted(TWINS.glob("*.py"))
 FIRST_LINES = re.compile(r"(?m)^import ray\n(?:from ray\.\w+ import (.+)\n)?\nray\.init\(.*\)\n")
 NAMES = {
-    "ActorPool": "ActorPool",
-    "GetTimeoutError": "AskTimeout",
-    "RayActorError": "ActorDied",
-    "RayTaskError": "TaskError",
-    "TaskCancelledError": "Cancelled",
+    "ActorPool": "ray.ActorPool",
+    "GetTimeoutError": "ray.AskTimeout",
+    "RayActorError": "ray.ActorDied, ray.ActorUnavailable",
+    "RayTaskError": "ray.TaskError",
+    "TaskCancelledError": "ray.Cancelled",
 }
 
 
 def for_jobd(program: Path) -> str:
     before, imported, after = FIRST_LINES.split(program.read_text("utf-8"))
     names = imported.split(", ") if imported else ()
-    imports = "".join(f"from actors import {NAMES[name]} as {name}\n" for name in names)
+    imports = "".join(f"{name} = {NAMES[name]}\n" for name in names)
     return f"{before}import actors as ray\n{imports}{after}"
 
 

@@ -85,6 +85,7 @@ FOLLOWED_ELSEWHERE = {
 
 # The remedy is in plain words, such as "give a later time".
 WITHOUT_COMMAND = [
+    "actor_waits",
     "autocommit_off",
     "broken_registration",
     "builds_not_locked",

@@ -66,7 +66,9 @@ def peer(address: str, token: str) -> Iterator[subprocess.Popen[str]]:
 if __name__ == "__main__":
     actors.connect(sys.argv[1])
     kept = [
-        actors.remote(each).options(name=each.__name__.lower(), max_restarts=1).remote()
+        actors.remote(each)
+        .options(name=each.__name__.lower(), max_restarts=1, max_concurrency=1)
+        .remote()
         for each in (plain.Counter, plain.Gate, plain.Sleeper, Scoped)
     ]
     sys.stdout.write("ready\n")

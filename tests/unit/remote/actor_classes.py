@@ -15,6 +15,7 @@ Counter = actors.remote(plain.Counter)
 Flaky = actors.remote(plain.Flaky)
 Gate = actors.remote(plain.Gate)
 Sleeper = actors.remote(plain.Sleeper)
+Serial = Sleeper.options(max_concurrency=1)
 
 
 def row_of(handle: actors.ActorHandle) -> ActorRow:

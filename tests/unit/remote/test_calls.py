@@ -264,9 +264,12 @@ def _has_died(handle: actors.ActorHandle) -> bool:
 
 
 def test_concurrency_is_as_asked() -> None:
-    one = Sleeper.remote()
+    one = Sleeper.options(max_concurrency=1).remote()
     actors.get([one.nap.remote(0.001) for _ in range(5)])
     assert one.busiest.remote().get() == 1
+    many = Sleeper.remote()
+    actors.get([many.nap.remote(0.2) for _ in range(300)])
+    assert many.busiest.remote().get() > 100
     five = Sleeper.options(max_concurrency=5).remote()
     actors.get([five.nap.remote(0.05) for _ in range(10)])
     assert five.busiest.remote().get() == 5

@@ -15,6 +15,7 @@ from tests.unit.remote.actor_classes import (
     Counter,
     Flaky,
     Gate,
+    Serial,
     Sleeper,
     open_gate,
     row_of,
@@ -238,7 +239,7 @@ def test_a_call_that_waits_can_be_cancelled_and_one_that_runs_says_that_it_can_n
 
 
 def test_a_coroutine_is_cancelled_where_it_awaits_and_its_actor_goes_on() -> None:
-    sleeper = Sleeper.remote()
+    sleeper = Serial.remote()
     napping, after = sleeper.nap.remote(60), sleeper.nap.remote(0, "after")
     until_it_runs(sleeper, waiting=1)
     assert actors.cancel(napping)

@@ -16,7 +16,7 @@ from actors.user.process import process
 from actors.user.values.packing import pack_arguments
 from tests.integration.node_process import until
 from tests.unit.remote import plain
-from tests.unit.remote.actor_classes import Counter, Sleeper
+from tests.unit.remote.actor_classes import Counter, Serial, Sleeper
 from tests.unit.remote.plain import Unlike
 
 pytestmark = pytest.mark.slow  # each actor is a process
@@ -67,13 +67,13 @@ def test_a_generator_is_no_further_ahead_than_its_credit_and_ends_with_its_reade
 
 
 def test_a_stream_that_is_forgotten_half_way_is_closed() -> None:
-    sleeper = Sleeper.remote()
+    sleeper = Serial.remote()
     assert next(sleeper.below.remote(10_000)) == 0
     assert sleeper.ended.remote().get(timeout=20) == 1
 
 
 def test_a_stream_ends_with_its_actor() -> None:
-    sleeper = Sleeper.remote()
+    sleeper = Serial.remote()
     stream = sleeper.below.remote(10_000)
     assert next(stream) == 0
     actors.kill(sleeper)
@@ -82,7 +82,7 @@ def test_a_stream_ends_with_its_actor() -> None:
 
 
 def test_a_closed_stream_closes_the_async_generator() -> None:
-    sleeper = Sleeper.remote()
+    sleeper = Serial.remote()
     stream = sleeper.below.remote(10_000)
     assert next(stream) == 0
     stream.close()

@@ -53,6 +53,7 @@ VALUES = [
     *(datetime.date(2026, 1, 2), datetime.time(1, 2), datetime.timedelta(-1, 2, 3)),
     *(decimal.Decimal("1.10"), uuid.UUID(int=5), Path("a/b"), Point((1,)), Pair(1, 2), Colour.RED),
     *(np.arange(6).reshape(2, 3).T, np.zeros((0, 3)), np.ones(100_000, "f2"), np.array(5)),
+    np.float32(0.5),
     *(np.array([(1, "a")], [("n", ">i4"), ("s", "U2")]), np.array(["2026"], "datetime64[D]")),
 ]
 
@@ -108,9 +109,9 @@ def test_a_node_relays_no_large_value():
 @pytest.mark.parametrize(
     "parts",
     [
-        ["record", "wave:Error", {}],
-        ["record", "subprocess:Popen", {"args": "true"}],
-        ["enum", "subprocess:Popen", "true"],
+        ["record", "wave:Error", False, {"a=print()": 1}],
+        ["record", "subprocess:Popen", False, {"args": "true"}],
+        ["enum", "subprocess:Popen", "a", "true"],
         ["text", "Popen", "true"],
         ["array", "|O", [1], b"12345678"],
         ["data", 3],
@@ -123,6 +124,18 @@ def test_a_sender_can_have_nothing_imported_or_called(parts):
     with pytest.raises(InvalidInput):
         unpack(Packed(msgpack.packb([msgpack.ExtType(1, b""), *parts])))
     assert "wave" not in sys.modules
+
+
+@pytest.mark.parametrize("value", [Point(1), Pair(1, 2), Colour.RED])
+def test_a_class_that_its_receiver_lacks_gets_a_stand_in_and_comes_back(value, monkeypatch):
+    with monkeypatch.context() as lacking:
+        lacking.delattr(sys.modules[__name__], type(value).__name__)
+        stand_in = unpack(pack(value, "it"))
+    assert (repr(stand_in), type(stand_in) is type(value)) == (repr(value), False)
+    with pytest.raises(AttributeError, match="its methods weren't sent"):
+        stand_in.norm()
+    back = unpack(pack(stand_in, "it"))
+    assert (back, type(back)) == (value, type(value))
 
 
 class Trainer:

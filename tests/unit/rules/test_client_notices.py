@@ -167,6 +167,7 @@ ROWS = {
     "cluster_unavailable": waits_for_its_cluster,
     "damaged_files": Elsewhere(JOBCTL, "integration/backup/test_files.py"),
     "damaged_records": Elsewhere(JOBCTL, "integration/consumers/test_damage.py"),
+    "actor_waits": Elsewhere(PYTHON, "integration/remote/test_jobs.py"),
     "fragile_cluster": Scene(BOTH),
     "group_beyond_end": Elsewhere(PYTHON, "integration/kafka/test_groups.py"),
     "history_unavailable": Scene(BOTH),
