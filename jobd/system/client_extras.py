@@ -8,7 +8,7 @@ from actors.errors import ConfigError
 
 _EXTRAS: Final = {
     "dulwich": ("deploy", "sending a project or a folder"),
-    "aiohttp": ("servers", "calling a server"),
+    "aiohttp": ("servers", "calling a server or an actor that is a job"),
 }
 
 

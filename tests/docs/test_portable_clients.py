@@ -93,6 +93,8 @@ def files_of(module: str) -> list[Path]:
 @pytest.mark.slow
 def test_the_clients_use_nothing_that_only_unix_has():
     imported_by = {file: "" for each in ENTRY_POINTS for file in (ROOT / each).rglob("*.py")}
+    for on_a_node in ("job.py", "porter.py"):
+        del imported_by[ROOT / "actors/user/host" / on_a_node]
     imported_by[ROOT / "jobd/__main__.py"] = ""
     queue, problems = list(imported_by), []
     for file in queue:
