@@ -1,11 +1,11 @@
 """Where a tunnel leads, and the messages with which nodes arrange one.
 
-Only these messages use the links between nodes. A tunnel's bytes have connections of their own.
+A tunnel's bytes have connections of their own. Only an actor's may use the links instead.
 """
 
 from __future__ import annotations
 
-from typing import Final, TypeAlias
+from typing import ClassVar, Final, TypeAlias
 
 import msgspec
 
@@ -83,7 +83,27 @@ class Meeting(msgspec.Struct, frozen=True):
     holders: Holders
 
 
-TUNNEL_TYPES: Final = (Meeting, Ticket)
+class LinkTicket(Ticket, frozen=True):
+    """A ticket without a place, whose tunnel consists of `Piece` and `FetchPiece` messages."""
+
+
+class Piece(msgspec.Struct, frozen=True):
+    """Bytes of a tunnel over the link. An empty piece is a ping, or as a response the end."""
+
+    bulk: ClassVar[str] = "data"
+
+    secret: str
+    data: bytes
+    is_last: bool = False
+
+
+class FetchPiece(msgspec.Struct, frozen=True):
+    """Answered with the next `Piece` from the attempt."""
+
+    secret: str
+
+
+TUNNEL_TYPES: Final = (FetchPiece, LinkTicket, Meeting, Piece, Ticket)
 
 
 def running_attempt(view: View, job_id: str, task: int) -> str:

@@ -35,6 +35,7 @@ from actors.runtime import LoopHost
 from jobd.tls.pinned import pinned_context
 from jobd.tunnel import MEETING_PATH, TICKET_HEADER
 from jobd.tunnel.legs import Leg
+from jobd.tunnel.over_link import LinkTunnels
 from jobd.tunnel.tickets import Tickets
 from jobd.tunnel.turns import Turns
 from jobd.tunnel.websocket import Address, RejectedError, dial
@@ -48,6 +49,10 @@ class NoWayError(Unavailable):
     """A place can't be reached, but another may be."""
 
 
+class NoPlaceError(Unavailable):
+    """Two nodes have tried all places in vain."""
+
+
 class Crossings:
     """`machine` identifies this node's loopback, and `local` gives its plain listener there."""
 
@@ -55,6 +60,7 @@ class Crossings:
         self, host: LoopHost, view: View, peers: Peers, machine: str, local: Callable[[], str]
     ) -> None:
         self.tickets = Tickets()
+        self.over_link = LinkTunnels(host)
         self._host = host
         self._view = view
         self._peers = peers
@@ -80,7 +86,7 @@ class Crossings:
         troubles = []
         async with AsyncExitStack() as stack:
             for at, place in self._places(node):
-                ticket = Ticket(_new_secret(), attempt, fence, target, place, holders)
+                ticket = Ticket(new_secret(), attempt, fence, target, place, holders)
                 try:
                     leg = await stack.enter_async_context(self._meet(at, node, ticket))
                 except NoWayError as error:
@@ -89,7 +95,7 @@ class Crossings:
                 self._last_met[node] = at
                 yield leg
                 return
-        raise Unavailable(
+        raise NoPlaceError(
             f"{self.name(self._peers.node)} and {self.name(node)} have no place to meet: "
             + "; ".join(troubles),
             remedy="Set http.public on a node that both can reach, and open its port.",
@@ -118,7 +124,7 @@ class Crossings:
         if at == node:
             await self._ask(node, replace(ticket, place=None))
         else:
-            secret = _new_secret()
+            secret = new_secret()
             try:
                 await self._ask(at, Meeting(near=secret, far=ticket.secret, holders=ticket.holders))
             except JobdError as error:
@@ -178,5 +184,6 @@ class Crossings:
         return f"node {entry.record.name if entry is not None else node}"
 
 
-def _new_secret() -> str:
+def new_secret() -> str:
+    """Return the secret of a ticket."""
     return secrets.token_urlsafe(32)

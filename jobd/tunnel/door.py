@@ -6,7 +6,7 @@ import asyncio
 import logging
 from typing import Final
 
-from actors.core.tunnel import Meeting, Ticket
+from actors.core.tunnel import FetchPiece, Meeting, Piece, Ticket
 from actors.errors import JobdError
 from actors.runtime import Context, Effects, LoopActor, ReplyTo, handles
 from jobd.tunnel.tunnels import Tunnels
@@ -30,6 +30,12 @@ class TunnelDoor(LoopActor):
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
         return None
+
+    @handles(Piece, FetchPiece)
+    def take_piece(self, message: Piece | FetchPiece, context: Context) -> None:
+        """Pass a request on to a tunnel over the link."""
+        if context.reply is not None:
+            self._tunnels.take_piece(message, context.reply)
 
     def on_stop(self) -> None:
         """Break off the tunnels."""

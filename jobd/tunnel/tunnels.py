@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    AsyncExitStack,
+    asynccontextmanager,
+)
 from typing import Any, Final, TypeAlias
 
 from actors import limits
 from actors.core.cluster.peers import Peers
 from actors.core.shares import Holders, Shares
 from actors.core.store.view import View
-from actors.core.tunnel import Meeting, Target, Ticket
+from actors.core.tunnel import ActorDoor, LinkTicket, Meeting, Target, Ticket
 from actors.errors import Conflict, JobdError, Unavailable
 from actors.model import keys
-from jobd.tunnel.crossings import Crossings, NoWayError
-from jobd.tunnel.ends import End, unless
+from jobd.tunnel.crossings import Crossings, NoPlaceError, NoWayError, new_secret
+from jobd.tunnel.ends import End, splice, unless
 from jobd.tunnel.legs import opened, serve
 from jobd.tunnel.messages import Message
 from jobd.tunnel.tickets import Arrival
@@ -48,6 +53,7 @@ class Tunnels:
         self._wait_revision = wait_revision
         self._shares = Shares("TUNNELS", "tunnels")
         self.redeem = crossings.tickets.redeem
+        self.take_piece = crossings.over_link.take
 
     @asynccontextmanager
     async def open(self, attempt: str, target: Target, holders: Holders) -> AsyncIterator[End]:
@@ -92,14 +98,28 @@ class Tunnels:
             )
             return self._crossings.away(node)
 
-        leg_to = self._crossings.leg_to(node, attempt, fence, target, holders)
-        async with unless(lost), leg_to as leg, opened(leg) as watched.end:
+        async with unless(lost), AsyncExitStack() as stack:
+            try:
+                leg_to = self._crossings.leg_to(node, attempt, fence, target, holders)
+                opening = opened(await stack.enter_async_context(leg_to))
+            except NoPlaceError:
+                if not isinstance(target, ActorDoor):
+                    raise
+                ticket = LinkTicket(new_secret(), attempt, fence, target, None, holders)
+                opening = self._crossings.over_link.near_end(node, ticket)
+            watched.end = await stack.enter_async_context(opening)
             yield watched
 
     async def follow(self, ticket: Ticket, respond: Callable[[str], None]) -> None:
         """Be the far side of another node's tunnel. Raises Busy before it responds."""
         opening = self._open_here(ticket.attempt, ticket.fence, ticket.target)
         with self._counted(ticket.holders):
+            if isinstance(ticket, LinkTicket):
+                async with opening as far:
+                    with self._crossings.over_link.far_end(ticket.secret) as near:
+                        respond("")
+                        await splice(near, far)
+                return
             if ticket.place is None:
                 with self._crossings.tickets.expecting(ticket.secret) as arrival:
                     respond("")

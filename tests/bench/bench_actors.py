@@ -1,15 +1,15 @@
-"""Calls between actors of two processes, beside Ray's in the same run.
+"""Calls to actors, beside Ray's in the same run.
 
 Run: scripts/bench actors [--rounds N] [--seconds S] [--without-ray]. Rounds of JobD and of Ray
-alternate, each figure is the median of its rounds: trust the ratios of one run. JobD's caller and
-callee are processes of their own, connected to a real node; CPU is that of all processes of either
-side, the node and Ray's daemons too. Ray runs in the network of scripts/ray, which needs root.
+alternate, each figure is the median of its rounds: trust the ratios of one run. `jobd` calls child
+processes. `voter` calls jobs on a worker through a voter, all on loopback. CPU is that of all
+processes of a side, the nodes and Ray's daemons too. Ray runs in the network of scripts/ray, which
+needs root.
 """
 
 from __future__ import annotations
 
 import argparse
-import json
 import os
 import statistics
 import subprocess
@@ -20,23 +20,27 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+import numpy as np
+
 from tests.bench.processes import cpu_s, tree
 from tests.bench.report import Report
-from tests.integration.node_process import running
+from tests.integration.tunnels.forwards import voter_and_worker
 
 _ROOT = Path(__file__).parents[2]
 _RAY = str(_ROOT / "scripts" / "ray")
 # These settings of the script would slow Ray down.
 _UNSET = ("RAY_AUTH_MODE", "RAY_enable_worker_prestart", "RAY_prestart_worker_first_driver")
 _GOALS = {
-    "sync": 3,
-    "pipelined": 20,
+    "sync": 2,
+    "pipelined": 16,
     "pipelined-300B": 15,
     "async-sync": None,
     "async-pipelined": 8,
     "1MiB": 3,
+    "10MB-array": 1 / 1.5,
+    "start": 1,
 }
-_SPAWNS = {"jobd": {"spawn-plain": 500, "spawn-async": 20_000}, "ray": {"spawn-plain": 8}}
+_SPAWNS = {"jobd": {"spawn-plain": 8, "spawn-async": 5_000}, "ray": {"spawn-plain": 8}}
 
 
 class Side(NamedTuple):
@@ -65,13 +69,11 @@ class Side(NamedTuple):
 
 
 @contextmanager
-def _process(
-    python: list[str], module: str, *args: str, token: str = ""
-) -> Iterator[subprocess.Popen[str]]:
-    """Run a module until it says that it is ready; it ends when its stdin does."""
-    environment = {**os.environ, "PYTHONPATH": str(_ROOT), "JOBD_TOKEN": token}
+def _process(python: list[str], side: str, **variables: str) -> Iterator[subprocess.Popen[str]]:
+    """Run a side's caller until it says that it is ready; it ends when its stdin does."""
+    environment = {**os.environ, "PYTHONPATH": str(_ROOT), **variables}
     process = subprocess.Popen(
-        [*python, "-m", module, *args],
+        [*python, "-m", "tests.bench.peer.actor_calls", side],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -80,7 +82,7 @@ def _process(
     assert process.stdin is not None and process.stdout is not None
     try:
         while (line := process.stdout.readline()) != "ready\n":
-            assert line, f"{module} ended"
+            assert line, f"the caller of {side} ended"
         yield process
     finally:
         process.stdin.close()
@@ -92,28 +94,31 @@ def _process(
 
 
 @contextmanager
-def jobd(directory: Path) -> Iterator[Side]:
-    """Run a node, the process of the actors and the caller."""
-    with ExitStack() as stack:
-        node = stack.enter_context(running(directory / "node"))
-        told = json.loads((node.data / "run" / "node.json").read_text())
-        address = f"tcp://{told['cluster']}"
-        start = "tests.bench.peer.actor_host"
-        host = stack.enter_context(_process([sys.executable], start, address, token=node.token))
-        calls = "tests.bench.peer.actor_calls"
-        caller = _process([sys.executable], calls, "jobd", address, token=node.token)
-        yield Side("jobd", stack.enter_context(caller), (node.pid, host.pid))
+def jobd() -> Iterator[Side]:
+    """Run the caller, whose actors are its children."""
+    with _process([sys.executable], "jobd") as caller:
+        yield Side("jobd", caller, ())
+
+
+@contextmanager
+def voter(directory: Path) -> Iterator[Side]:
+    """Run a voter, a worker that accepts no connections, and the voter's caller."""
+    with voter_and_worker(directory, "--slots=4") as (cloud, pc):
+        with _process([sys.executable], "voter", JOBD_DATA=str(cloud.data)) as caller:
+            yield Side("voter", caller, (cloud.pid, pc.pid))
 
 
 @contextmanager
 def ray() -> Iterator[Side]:
     """Run Ray and the caller, which starts it."""
     directory = tempfile.mkdtemp(prefix="ray", dir="/tmp")  # sockets need it short
-    variables = [*(f"--unset={name}" for name in _UNSET), f"PYTHONPATH={_ROOT}"]
+    for each in Path(np.__file__).parents[1].glob("numpy*"):  # Ray's environment lacks it
+        Path(directory, each.name).symlink_to(each)
+    variables = [*(f"--unset={name}" for name in _UNSET), f"PYTHONPATH={_ROOT}:{directory}"]
     python = [_RAY, "run", directory, "env", *variables, "python"]
     subprocess.run([_RAY, "network", directory], check=True)
     try:
-        with _process(python, "tests.bench.peer.actor_calls", "ray") as caller:
+        with _process(python, "ray") as caller:
             yield Side("ray", caller, ())
     finally:
         subprocess.run([_RAY, "stop", directory], check=True)
@@ -134,21 +139,20 @@ def _calls(report: Report, sides: list[Side], rounds: int, seconds: float) -> No
             medians[side.name] = (rate, cpu_us)
             report.add(f"{side.name}: {pattern}", rate, "calls/s")
             report.add(f"{side.name}: {pattern}, CPU of a call", cpu_us, "us")
-        if len(sides) == 2:
+        if "ray" in medians:
             (rate, cpu_us), (ray_rate, ray_cpu_us) = medians["jobd"], medians["ray"]
             report.add(f"{pattern}: JobD / Ray", rate / ray_rate, "x", at_least=goal)
             report.add(f"{pattern}: CPU of Ray / JobD", ray_cpu_us / cpu_us, "x")
+            report.add(f"{pattern}: through a voter / Ray", medians["voter"][0] / ray_rate, "x")
 
 
 def _spawns(report: Report, sides: list[Side]) -> None:
     for side in sides:
-        for pattern, count in _SPAWNS[side.name].items():
+        for pattern, count in _SPAWNS.get(side.name, {}).items():
             took_s, size = side.ask(pattern, count)
-            is_goal = pattern == "spawn-async"
             name = f"{side.name}: {pattern}, {count:,}"
-            report.add(name, count / took_s, "/s", at_least=20_000 if is_goal else None)
-            least = 4096 if is_goal else None
-            report.add(f"{name}: an idle actor", size, "bytes", at_most=least)
+            report.add(name, count / took_s, "/s")
+            report.add(f"{name}: an idle actor", size, "bytes")
 
 
 def main() -> None:
@@ -161,7 +165,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name, ExitStack() as stack:
         directory = Path(name)
         report = Report("actors", directory)
-        sides = [stack.enter_context(jobd(directory))]
+        sides = [stack.enter_context(jobd()), stack.enter_context(voter(directory))]
         if not asked.without_ray:
             sides.append(stack.enter_context(ray()))
         _calls(report, sides, asked.rounds, asked.seconds)

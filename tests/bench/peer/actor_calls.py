@@ -1,6 +1,6 @@
 """The caller of the actor benchmark, for JobD and for Ray: both have the same verbs.
 
-Run: python -m tests.bench.peer.actor_calls jobd ADDRESS | ray. It runs in either's own virtual
+Run: python -m tests.bench.peer.actor_calls jobd | voter | ray. It runs in either's own virtual
 environment, says "ready", and then answers each line `PATTERN SECONDS` with `calls seconds`.
 """
 
@@ -13,6 +13,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+
+import numpy as np
 
 from tests.bench.processes import tree
 
@@ -28,10 +30,14 @@ _COMMAND = {
     "pad": "x" * 100,
 }  # 300 bytes
 _MIB = b"x" * (1 << 20)
+_ARRAY = np.random.default_rng(0).random(1_250_000)  # 10 MB
 
 
 class Plain:
-    """Plain methods: in Ray a process, in JobD a thread of its own."""
+    """Plain methods."""
+
+    def same(self, value: object) -> object:
+        return value
 
     def ok(self, value: object = None) -> bytes:
         return b"ok"
@@ -60,6 +66,7 @@ def patterns(api: Any, plain: Any, waiting: Any) -> dict[str, tuple[int, Callabl
         "async-sync": (1, lambda: api.get(waiting.ok.remote())),
         "async-pipelined": (_PIPELINED, many(waiting.ok)),
         "1MiB": (1, lambda: api.get(plain.length.remote(_MIB))),
+        "10MB-array": (1, lambda: api.get(plain.same.remote(_ARRAY))),
     }
 
 
@@ -93,10 +100,10 @@ def _private_bytes() -> int:
 
 def _start(who: str) -> tuple[Any, Any, Any, Callable[[type], Any]]:
     """Return (the API, a plain actor, an async one, what makes an actor class)."""
-    if who == "jobd":
+    if who != "ray":
         api: Any = importlib.import_module("actors")
-        api.connect(sys.argv[2])
-        return api, api.get_actor("plain"), api.get_actor("async"), api.remote
+        make = api.remote(placement={"node": "pc"}) if who == "voter" else api.remote
+        return api, make(Plain).remote(), make(Async).remote(), make
     api = importlib.import_module("ray")
     api.init(
         address="local",
@@ -119,6 +126,12 @@ def main() -> None:
     print("ready", flush=True)
     for line in sys.stdin:
         name, amount = line.split()
+        if name == "start":
+            began = time.perf_counter()
+            api.get((actor := make(Plain).remote()).ok.remote())
+            print(1, time.perf_counter() - began, flush=True)
+            api.kill(actor)
+            continue
         if name.startswith("spawn"):
             cls = make(Plain if name == "spawn-plain" else Async)
             took, size = _spawned(api, cls, int(amount))

@@ -6,15 +6,18 @@ import hashlib
 import socket
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.tunnels import forwarding
 from jobd.client.endpoints import Ops
+from jobd.dev.free_port import free_port
 from jobd.discovery.choice import Given, discover
+from tests.integration.access.conftest import public_node
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.tunnels import server
+from tests.support.jobctl import Jobctl
 
 
 class Listening(NamedTuple):
@@ -89,3 +92,18 @@ def on_machine(node, machine):
     return node.lower(**lowered).patch(
         f"from jobd.node.wiring import tunnels; tunnels.network_id = lambda: {machine!r}"
     )
+
+
+@contextmanager
+def voter_and_worker(folder, *flags, environment=None):
+    """Yield `cloud`, which has a public listener, and `pc`, which accepts no connections."""
+    with ExitStack() as stack:
+        cloud = on_machine(public_node(folder / "cloud"), "cloud")
+        stack.callback(cloud.end)
+        cloud.start()
+        invite = Jobctl(cloud.data)("invite", "--node", code=0).text.strip()
+        own = ("--name=pc", f"--http=127.0.0.1:{free_port()}", "--join", invite)
+        pc = on_machine(NodeProcess(folder / "pc", *flags, *own), "pc")
+        pc.environment |= environment or {}
+        stack.callback(pc.end)
+        yield cloud, pc.start()

@@ -1,9 +1,10 @@
 """An actor on a PC that accepts no connections, called from a laptop through the only voter."""
 
+import asyncio
+import os
 import signal
 import subprocess
 import sys
-from contextlib import ExitStack
 
 import numpy as np
 import pytest
@@ -12,10 +13,12 @@ import actors
 from actors import limits
 from actors.user import process
 from actors.user.keeping.job_place import job_at
-from jobd.dev.free_port import free_port
-from tests.integration.access.conftest import public_node
-from tests.integration.node_process import NodeProcess, until
-from tests.integration.tunnels.forwards import on_machine
+from jobd.client.endpoints import Ops
+from jobd.client.failover import Nodes
+from jobd.client.tunnels import open_tunnel
+from jobd.discovery.choice import Given, discover
+from tests.integration.node_process import until
+from tests.integration.tunnels.forwards import voter_and_worker
 from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
 
@@ -40,17 +43,8 @@ print(type(vectors).__name__, vectors.shape, gpu, model._address, flush=True)
 def cloud(tmp_path_factory):
     folder = tmp_path_factory.mktemp("actors")
     (machine := Machine(folder)).set(RTX_4090)
-    with ExitStack() as stack:
-        cloud = on_machine(public_node(folder / "cloud"), "cloud")
-        stack.callback(cloud.end)
-        cloud.start()
-        invite = Jobctl(folder / "cloud")("invite", "--node", code=0).text.strip()
-        flags = ("--name=pc", f"--http=127.0.0.1:{free_port()}", "--join", invite)
-        pc = on_machine(NodeProcess(folder / "pc", *flags), "pc")
-        pc.environment |= machine.environment
-        stack.callback(pc.end)
-        pc.start()
-        yield cloud
+    with voter_and_worker(folder, environment=machine.environment) as (voter, _):
+        yield voter
 
 
 @pytest.fixture
@@ -114,3 +108,30 @@ def test_an_actor_ends_two_minutes_after_its_laptop_has_vanished(cloud):
         job_id = job_at(opened.stdout.readline().decode().split()[-1])
     assert cloud.job(job_id)["state"] == "running"
     until(lambda: cloud.job(job_id)["state"] != "running", limits.ACTOR_OWNER_AWAY_S + 30)
+
+
+def test_without_a_place_to_meet_the_link_carries_the_calls(tmp_path, monkeypatch):
+    @actors.remote(placement={"node": "pc"})
+    class Doubler:
+        def double(self, values):
+            return 2 * values
+
+    with voter_and_worker(tmp_path) as (voter, _):
+        voter.kill()
+        del voter.environment["JOBD_CFG_HTTP__PUBLIC"]
+        monkeypatch.setenv("JOBD_DATA", str(voter.start().data))
+        try:
+            doubler, values = Doubler.remote(), np.arange(2_000_000)
+            assert (doubler.double.remote(values).get(timeout=120) == 2 * values).all()
+            with pytest.raises(actors.JobdError, match="no place to meet"):
+                asyncio.run(_open_port(job_at(doubler._address)))
+            actors.kill(doubler)
+        finally:
+            process.end()
+
+
+async def _open_port(job_id):
+    async with open_tunnel(
+        Nodes(lambda: discover(Given(), os.environ)), Ops.forward_port(job_id, 80)
+    ):
+        pass
