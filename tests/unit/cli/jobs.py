@@ -54,6 +54,6 @@ def worker(served: Facade, work: Callable[[str], None]) -> Iterator[None]:
     thread.join()
 
 
-def succeed(client, job_id, **_):
+def succeed(client, copy, **_):
     """Stand in for `follow_log`, because no node here can run a container."""
-    return client.call(Ops.get_job(job_id)) | {"state": "succeeded"}
+    return client.call(Ops.get_job(copy.job_id)) | {"state": "succeeded"}

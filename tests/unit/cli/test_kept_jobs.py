@@ -147,10 +147,10 @@ def test_the_newest_artifacts_are_shown_without_a_date():
 
 
 def test_a_run_ends_with_the_code_of_a_job_that_was_deleted_at_once(served, jobctl, monkeypatch):
-    def fail(client, job_id, **_):
-        finished(served, job_id, code=3)
+    def fail(client, copy, **_):
+        finished(served, copy.job_id, code=3)
         (ended,) = served.api("GET", "/jobs").json["items"]
-        assert served.api("DELETE", f"/jobs/{job_id}").status == 204
+        assert served.api("DELETE", f"/jobs/{copy.job_id}").status == 204
         return ended
 
     monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", fail)

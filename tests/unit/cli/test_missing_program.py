@@ -21,8 +21,8 @@ pytestmark = pytest.mark.sampled
 def no_programs(monkeypatch: pytest.MonkeyPatch) -> None:
     """End each job as a node without any programs would."""
 
-    def see_end(client: Any, job_id: str, **_: Any) -> Any:
-        job = client.call(Ops.get_job(job_id))
+    def see_end(client: Any, copy: Any, **_: Any) -> Any:
+        job = client.call(Ops.get_job(copy.job_id))
         try:
             program = find_program(job["spec"]["argv"][0], "/nowhere")
             detail = f"{program!r} can't be executed (No such file or directory)"

@@ -277,9 +277,9 @@ def test_an_answer_must_make_sense(run, jobctl, line):
 
 @pytest.mark.parametrize("has_saved", [False, True])
 def test_a_job_that_has_saved_its_work_has_found_its_script(run, jobctl, monkeypatch, has_saved):
-    def fail(client, job_id, **_):
+    def fail(client, copy, **_):
         saved = {"has_saved": has_saved, "checkpoints": [{"node": "pc"}]}
-        return client.call(Ops.get_job(job_id)) | {"state": "failed", "reason": "exit"} | saved
+        return client.call(Ops.get_job(copy.job_id)) | {"state": "failed", "reason": "exit"} | saved
 
     monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", fail)
     said = jobctl("run", "--checkpoint", "--", "python3", "t.py").err

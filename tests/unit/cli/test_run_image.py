@@ -86,10 +86,10 @@ def test_a_cache_version_needs_a_cache(jobctl):
 def test_a_failure_in_an_empty_working_directory_says_why_the_job_started_there(
     served, jobctl, monkeypatch, flags, is_told
 ):
-    def fail(client, job_id, **_):
-        attempt = served.do(served.node.start, job_id)
+    def fail(client, copy, **_):
+        attempt = served.do(served.node.start, copy.job_id)
         served.do(served.node.end, attempt, Ending("failed", "exit", exit_code=2))
-        return client.call(Ops.get_job(job_id))
+        return client.call(Ops.get_job(copy.job_id))
 
     monkeypatch.setattr("jobd.cli.jobs.starting.follow_log", fail)
     ran = jobctl("run", "--image", "app", *flags.split(), "--", "make", code=2)
