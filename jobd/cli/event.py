@@ -24,6 +24,7 @@ from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
+from jobd.client.lost_data import is_from_oldest, lost_events
 from jobd.client.short_ids import SUBJECT_NOUNS, full_subject
 
 _EVENTS: Final[tuple[Column, ...]] = (
@@ -110,7 +111,7 @@ def list_events(
     body = read_list(
         session.client, Ops.list_events(**asked, after=after, limit=limit), form, cursor="after"
     )
-    print_events(form, body)
+    print_events(form, body, from_oldest=is_from_oldest(after))
 
 
 @event.command()
@@ -157,10 +158,12 @@ def _data(event: dict[str, Any]) -> str:
     return value_text(data)
 
 
-def print_events(form: str, body: dict[str, Any]) -> None:
-    """Print a page of events."""
+def print_events(form: str, body: dict[str, Any], *, from_oldest: bool = False) -> None:
+    """Print a page of events. Then fail if it has a gap, unless it begins with the oldest."""
     print_items(form, body, kind="event", columns=_EVENTS, layout=_LAYOUT)
     if body["gap"]:
+        if not from_oldest:
+            raise lost_events()
         note("jobctl: older events are no longer kept")
 
 

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+from actors.errors import Incomplete
 from actors.model.notice import Notice
+
+_KEEP_RECORDS: Final = "raise the stream's retention, or read it more often"
 
 
 def missing_history(noun: str) -> Notice:
@@ -34,5 +39,23 @@ def incomplete_comparison(sent: Notice) -> Notice:
 
 def removed_records(text: str) -> Notice:
     """Say that a stream has dropped records before a group could read them."""
-    remedy = "raise the stream's retention, or read it more often"
-    return Notice("records_removed", text, remedy)
+    return Notice("records_removed", text, _KEEP_RECORDS)
+
+
+def is_from_oldest(after: str | None) -> bool:
+    """Return whether a list of events begins with whichever are still kept."""
+    return not (after or "").strip("0-")
+
+
+def lost_events() -> Incomplete:
+    """Say that a list lacks events that it was asked for."""
+    remedy = "if a node or the history is down, try again later"
+    return Incomplete("some of these events are no longer kept", remedy=remedy)
+
+
+def lost_records(partition: int, offset: int, start: int, *, rest: object = None) -> Incomplete:
+    """Say that a partition's records now start after the offset that a read was asked for."""
+    from actors.core.topic.damage import offsets_text  # most commands read no topic
+
+    text = f"retention has removed {offsets_text(offset, start)} of partition {partition}"
+    return Incomplete(text, remedy=_KEEP_RECORDS, result=rest)

@@ -34,6 +34,7 @@ from jobd.client.event_pages import event_pages
 from jobd.client.flow import Flow, Items, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
+from jobd.client.lost_data import is_from_oldest
 from jobd.client.operation import Again, Operation, as_it_is, decoded, json_body
 from jobd.client.queries import check_complete
 from jobd.client.sent_files import sent_release
@@ -69,7 +70,8 @@ class EventVerbs(Verbs[C]):
 
         `types` are globs; without any, all events match. `where` filters on the event's data by
         path: `{"order.country": "de"}`. No events are lost if the connection breaks. A `Gap` marks
-        events that are no longer stored. Without `follow`, iteration ends at the latest event.
+        events that are no longer stored. Without `follow`, iteration ends at the latest event,
+        and then raises Incomplete if any since `after` are missing.
         """
         subject = yield from full_subject(subject)
         query = {"types": types, "subject": subject, "filter": filters_of(where)}
@@ -79,7 +81,8 @@ class EventVerbs(Verbs[C]):
             stream = Ops.stream_events(**query)
             yield Follow(stream, {"event": EventView}, after=begin)
         else:
-            yield from event_pages(Ops.list_events(**query), after)
+            listed = Ops.list_events(**query)
+            yield from event_pages(listed, after, from_oldest=is_from_oldest(after))
 
     @verb
     def emit(

@@ -119,7 +119,7 @@ class Runs(Section[C]):
 
     @listing
     def events(self, run: JobLike | RunBegun) -> Items[EventView | Gap]:
-        """Yield the events of a run and its steps so far."""
+        """Yield the events of a run and its steps so far. Raises Incomplete if any are missing."""
         return event_pages(Ops.list_run_events(_id(run)))
 
     @verb

@@ -28,6 +28,7 @@ from jobd.client.flow import Flow, Items, pages
 from jobd.client.follow import Follow, Gap
 from jobd.client.json_value import json_of
 from jobd.client.left_records import deleting_topic
+from jobd.client.lost_data import lost_records
 from jobd.client.nodes import filters_of
 from jobd.client.operation import Operation
 from jobd.client.verb import Section, listing, verb
@@ -80,7 +81,10 @@ def fetch_records(
 
     def decoded(reply: ApiReply) -> Records:
         after, start, end = (int(reply.headers[name]) for name in (NEXT, START, END))
-        return Records(batch.decode(reply.body, int(reply.headers[FROM])), after, start, end)
+        read = Records(batch.decode(reply.body, int(reply.headers[FROM])), after, start, end)
+        if offset is not None and offset < start:
+            raise lost_records(partition, offset, start, rest=read)
+        return read
 
     fetch = Ops.fetch_batches(
         topic,
@@ -169,6 +173,7 @@ class Streams(Section[C]):
         """Read a partition from its start, an offset, or `since` a timestamp or duration (`10m`).
 
         Keys and values are bytes. If there are no records yet, the call waits for up to `wait_s`.
+        Raises Incomplete, with the rest as its `result`, if retention has removed that offset.
         """
         return fetch_records(
             topic, partition, offset, since=since, wait_s=wait_s, max_bytes=max_bytes

@@ -207,17 +207,19 @@ class Reads:
         What no node has that is heard now is a gap. The page is filled from as many as it takes.
         """
         found: tuple[Event, ...] = ()
-        gap = False
+        gap, floor = False, (0, 0)
         while True:
             room = limit - len(found)
             page = await self._own_events(after, room, types, subject)
             has_the_rest = not page.gap
             if page.gap:
                 page = await self._peers.read_events(after, page.floor, room, types, subject)
-            found, gap = found + page.events, gap or page.gap
+            found += page.events
+            if page.gap:
+                gap, floor = True, page.upto
             if has_the_rest or page.more or len(found) >= limit:
                 more = page.more or len(found) >= limit
-                return EventPage(found, gap, page.upto, more=more)
+                return EventPage(found, gap, page.upto, floor, more)
             after = page.upto
 
     async def _own_events(

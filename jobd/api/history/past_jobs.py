@@ -17,6 +17,7 @@ from actors.core.job.keeping import why_deleted
 from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound, Unavailable
 from actors.model import keys
+from actors.model.event import LAST_K
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job
 from jobd.api.history.merged_pages import Merged, merged_page
@@ -130,16 +131,18 @@ async def events_of(
     if not page.gap:
         return page
     try:
+        newest_dropped = await gateway.past.events((page.floor[0] - 1, LAST_K), 1, (), None)
         past = await gateway.past.events(after, limit, types, subject)
     except Unavailable:
         return page
+    gap, has_caught_up = past.oldest > after[0] + 1, bool(newest_dropped.events)
     if not past.events:
-        return page
-    gap = past.oldest > after[0] + 1
+        return page._replace(gap=gap or not has_caught_up)
     if past.more or len(past.events) >= limit:
         return EventPage(past.events, gap, more=True)
     last = past.events[-1]
     rest = await gateway.reads.events(
         (last.revision, last.k), limit - len(past.events), types, subject
     )
-    return rest._replace(events=(*past.events, *rest.events), gap=gap or rest.gap)
+    gap = gap or (rest.gap and not has_caught_up)
+    return rest._replace(events=(*past.events, *rest.events), gap=gap)

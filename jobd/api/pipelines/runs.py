@@ -123,7 +123,7 @@ async def list_run_events(call: Call[JobEventQuery, None]) -> Reply:
     """List the events of a run and its steps."""
     run_id = call.path("id")
     await summary_of(call.gateway, run_id)
-    return await events_about(call, keys.run(run_id))
+    return await events_about(call, keys.run(run_id), "jobd:pipeline:triggered")
 
 
 @ROUTES.add(

@@ -160,10 +160,14 @@ async def _filtered(
     return EventPage(tuple(found), gap), last.id
 
 
-async def events_about(call: Call[JobEventQuery, None], subject: str) -> Reply:
-    """Return a page of the events about one thing."""
+async def events_about(call: Call[JobEventQuery, None], subject: str, opening: str) -> Reply:
+    """Return a page of the events about one thing. `opening` is the type of its first, if known."""
     after = _after(call.query.after)
     page = await events_of(call.gateway, after, call.query.limit, (), subject)
+    first = page.events[0] if page.events else None
+    if page.gap and not after[0] and opening in ("", first and first.type):  # the gap is older
+        rest = first and await events_of(call.gateway, first.place, 1, (), subject)
+        page = page._replace(gap=bool(rest and rest.gap))
     return Reply(_page(page))
 
 
@@ -274,8 +278,9 @@ async def stream_events(call: Call[FollowQuery, None]) -> Stream:
 async def list_job_events(call: Call[JobEventQuery, None]) -> Reply:
     """List the events of a job."""
     job_id = call.path("id")
-    await view_of(call.gateway, job_id)
-    return await events_about(call, keys.job(job_id))
+    spec = (await view_of(call.gateway, job_id)).get(keys.spec(job_id))
+    opening = "" if spec and spec.record.batch else "jobd:job:submitted"
+    return await events_about(call, keys.job(job_id), opening)
 
 
 def _after(text: str | None) -> tuple[int, int]:

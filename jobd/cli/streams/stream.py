@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from itertools import islice
 from typing import IO, TYPE_CHECKING, Any, Final
 
 import click
 
 from actors import limits
-from actors.errors import JobdError, NotFound
+from actors.errors import Incomplete, JobdError, NotFound
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import TOPIC
@@ -44,10 +45,13 @@ from jobd.cli.streams.stream_member import consume_in_group
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.left_records import deleting_topic
+from jobd.client.lost_data import lost_records
 from jobd.client.operation import as_it_is
 
 if TYPE_CHECKING:
     import msgspec
+
+_Lose = Callable[[int, int, int], None]  # takes a partition, an offset, and its present start
 
 
 _PARTITION: Final = click.IntRange(0, limits.TOPIC_PARTITIONS - 1)
@@ -342,11 +346,13 @@ def consume(
         consume_in_group(client, topic, group, limit, follow=follow)
         return
     numbers = partitions or range(client.call(Ops.get_topic(topic))["partition_count"])
-    for number in sorted(set(numbers)):
-        for page in _pages(client, topic, number, {"offset": offset, "since": since}, limit):
-            click.echo(b"\n".join(page).decode())
-            if limit is not None and not (limit := limit - len(page)):
-                return
+    with _failing_after_losses() as lose:
+        for number in sorted(set(numbers)):
+            query = {"offset": offset, "since": since}
+            for page in _pages(client, topic, number, query, limit, lose):
+                click.echo(b"\n".join(page).decode())
+                if limit is not None and not (limit := limit - len(page)):
+                    return
 
 
 @stream.command()
@@ -386,8 +392,9 @@ def tail(session: Session, /, topic: str, limit: int | None, **query: Any) -> No
 
     Each record is printed as one line of JSON.
     """
-    for line in islice(_tail(session.client, topic, query), limit):
-        click.echo(line)
+    with _failing_after_losses() as lose:
+        for line in islice(_tail(session.client, topic, query, lose), limit):
+            click.echo(line)
 
 
 def _send(client: Client, topic: str, numbers: list[int], body: bytes) -> None:
@@ -417,8 +424,22 @@ def _of(headers: Sequence[str]) -> dict[str, list[str]]:
     return found
 
 
+@contextmanager
+def _failing_after_losses() -> Iterator[_Lose]:
+    """Report each loss at once, and fail when the read has reached its end."""
+    losses: list[Incomplete] = []
+
+    def lose(partition: int, offset: int, start: int) -> None:
+        losses.append(lost_records(partition, offset, start))
+        note(f"jobctl: {losses[-1].message}")
+
+    yield lose
+    if losses:
+        raise Incomplete("some of these records are no longer kept", remedy=losses[0].remedy)
+
+
 def _pages(
-    client: Client, topic: str, number: int, query: dict[str, Any], limit: int | None
+    client: Client, topic: str, number: int, query: dict[str, Any], limit: int | None, lose: _Lose
 ) -> Iterator[list[msgspec.Raw]]:
     """Yield the records of a partition until the end that it had at the first read."""
     from jobd.cli.streams.stream_pages import read_page
@@ -426,6 +447,8 @@ def _pages(
     end = None
     while True:
         page = read_page(client, topic, number, query, limit)
+        if query["offset"] is not None and query["offset"] < page.start:
+            lose(number, query["offset"], page.start)
         if page.items:
             yield page.items
         end = page.end if end is None else end
@@ -434,13 +457,13 @@ def _pages(
         query, limit = {"offset": page.next_offset}, limit and limit - len(page.items)
 
 
-def _tail(client: Client, topic: str, query: dict[str, Any]) -> Iterator[str]:
+def _tail(client: Client, topic: str, query: dict[str, Any], lose: _Lose) -> Iterator[str]:
     for name, _, text in client.stream(Ops.tail_topic(topic, **query), parse=str):
         if name == "record":
             yield text
         elif name == "gap":
-            told = "offsets {from} to {to} of partition {partition} are no longer kept"
-            note(f"jobctl: {told.format_map(json.loads(text))}")
+            gap = json.loads(text)
+            lose(gap["partition"], gap["from"], gap["to"])
 
 
 add_verbs(stream, "stream")

@@ -247,7 +247,7 @@ def test_a_gap_is_said(door: Door, client: Client) -> None:
     client.emit("a")
     door.do(door.node.drop_events, door.node.state.revision)
     client.emit("b")
-    gap, event = list(client.events(after="1-0", follow=False))
+    gap, event = client.events(follow=False)
     assert isinstance(gap, Gap)
     assert event.type == "b"  # type: ignore[union-attr]
     followed = client.events(after="1-0")

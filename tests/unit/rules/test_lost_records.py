@@ -1,0 +1,110 @@
+"""A read that asks for lost events or records gets the rest, and then fails."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from actors import limits
+from actors.errors import Incomplete
+from jobd.client import Client, Gap
+from tests.integration.node_process import until
+from tests.unit.memory.topics import topics_of
+
+JOB = {"name": "j", "type": "command", "cmd": "true"}
+
+
+@pytest.fixture
+def client(served):
+    with Client(served.url, token=served.token) as client:
+        yield client
+
+
+def drop_events(served, *, are_in_history=False):
+    node = served.node
+    if are_in_history:
+        node.past.kept.extend(served.do(lambda: list(node._events)))
+    served.do(node.drop_events, node.state.revision)
+
+
+def types_in(ran):
+    return [event["type"] for event in json.loads(ran.out)["items"]]
+
+
+def test_a_list_of_events_fails_only_if_it_starts_among_lost_ones(served, jobctl, client):
+    first = client.emit("a").id
+    client.emit("b")
+    drop_events(served)
+    client.emit("c")
+    ran = jobctl("event", "list", "--after", first, "-o", "json", code=66)
+    assert types_in(ran) == ["c"] and "no longer kept" in ran.err
+    events = client.events(after=first, follow=False)
+    assert isinstance(next(events), Gap) and next(events).type == "c"
+    with pytest.raises(Incomplete):
+        next(events)
+    assert types_in(jobctl("event", "list", "-o", "json", code=0)) == ["c"]
+    for oldest in (None, "0"):
+        assert list(client.events(after=oldest, follow=False))[-1].type == "c"
+
+
+@pytest.mark.parametrize("wanted", ["b", "c", "none"])
+def test_events_that_the_history_has_are_not_lost(served, client, wanted):
+    first = client.emit("a").id
+    client.emit("b"), client.emit("other")
+    drop_events(served, are_in_history=True)
+    client.emit("c")
+    found = [event.type for event in client.events(wanted, after=first, follow=False)]
+    assert found == ([] if wanted == "none" else [wanted])
+
+
+def test_events_that_the_history_has_not_reached_are_lost(served, jobctl, client):
+    first = client.emit("a").id
+    client.emit("b")
+    drop_events(served, are_in_history=True)
+    client.emit("c")
+    drop_events(served)
+    assert types_in(jobctl("event", "list", "--after", first, "-o", "json", code=66)) == ["b"]
+
+
+def test_only_work_that_is_older_than_the_kept_events_lacks_some(served, jobctl, client):
+    old = served.api("POST", "/jobs", JOB).json["id"]
+    drop_events(served)
+    new = served.api("POST", "/jobs", JOB).json["id"]
+    client.cancel(old)
+    assert types_in(jobctl("job", "events", old, "-o", "json", code=66))
+    with pytest.raises(Incomplete):
+        list(client.job_events(old))
+    assert not jobctl("job", "events", new, "-o", "json", code=0).err
+    assert [event.type for event in client.job_events(new)] == ["jobd:job:submitted"]
+    client.pipelines.put("p", {"name": "p", "jobs": {"a": {"type": "js", "code": "1"}}})
+    run = client.pipelines.trigger("p")
+    assert not jobctl("runs", "events", run.run_id, "-o", "json", code=0).err
+
+
+@pytest.fixture
+def topics(served, tmp_path, monkeypatch):
+    monkeypatch.setattr(limits, "TOPIC_UPKEEP_S", 0.01)
+    with topics_of(served, tmp_path):
+        yield
+
+
+def test_a_read_of_a_topic_fails_only_if_it_starts_at_a_lost_offset(served, jobctl, client, topics):
+    served.api("PUT", "/streams/t", {"partitions": 2, "retention_size": "1KiB"})
+    for partition, value in ((0, "gone"), (0, "x" * 2_000), (1, "kept")):
+        records = [{"partition": partition, "data": value}]
+        served.api("POST", "/streams/t/records", {"records": records})
+    until(lambda: client.streams.fetch("t").start == 1)
+    for options, code, lines in (
+        ("--offset 0", 66, 2),
+        ("--offset 0 --limit 1", 66, 1),
+        ("--offset 1", 0, 1),
+        ("", 0, 2),
+    ):
+        ran = jobctl("stream", "consume", "t", *options.split(), code=code)
+        assert len(ran.out.splitlines()) == lines
+        assert ("offset 0 of partition 0" in ran.err) == bool(code)
+    with pytest.raises(Incomplete) as raised:
+        client.streams.fetch("t", 0, 0)
+    assert raised.value.result == client.streams.fetch("t", 0, 1)
+    assert raised.value.result == client.streams.fetch("t")
