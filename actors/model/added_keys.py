@@ -30,12 +30,14 @@ SHELL: Final = "shell"
 UMASK: Final = "umask"
 DEPENDS: Final = "depends"
 UNCLEAR_ENTRY: Final = "unclear_entry"
+NODE_BRANCH: Final = "node_branch"
 REPLACED_WORK: Final = "replaced_work"
 # The codes for which JavaScript throws, each with a word that such code contains.
 SCRIPT_FAILURES: Final = {
     "ignored_locale": "toLocale",
     "undecoded_response": "http",
     REPLACED_WORK: "register",
+    NODE_BRANCH: "process",
 }
 EARLIER_SHELL: Final = ("/bin/sh", "-c")
 EARLIER_UMASK: Final = 0o077

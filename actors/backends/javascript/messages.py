@@ -25,6 +25,7 @@ class Run(msgspec.Struct, frozen=True, array_like=True, tag=True):
     code: str
     modules: dict[str, str]
     given: bytes
+    avoids_node_branch: bool = False  # see `node_branch.py`
 
 
 class Source(msgspec.Struct, frozen=True, array_like=True, tag=True):

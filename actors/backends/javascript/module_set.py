@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import Final
 
 from actors.backends.javascript.engine import Module, ScriptError
+from actors.backends.javascript.node_branch import only_uses_process
 from actors.backends.javascript.source_map import SourceMap, split_map
 from actors.core.supervisor.module_names import names_of
 from actors.core.text.script_files import WAYS_TO_A_FILE
@@ -66,7 +67,7 @@ class ModuleSet:
             text = f"{place}: {error.what}. {error.remedy}".rstrip(" .") + "."
             raise ScriptError("SyntaxError", text) from None
 
-    def entry(self, name: str) -> tuple[Module, dict[str, object]]:
+    def entry(self, name: str, *, avoids_node_branch: bool) -> tuple[Module, dict[str, object]]:
         """Return a job's first module, and the facts about its code that `host/job.js` needs."""
         source = self[name].source
         is_bundle = name in self._maps
@@ -85,7 +86,9 @@ class ModuleSet:
             "mayStopAllTimers": code.may_stop_all_timers,
             "hasExports": code.has_exports,
             "readsArguments": "process.argv[1]" in own_source,
-            "needsProcess": any(map(_PROCESS.search, self._sources.values())),
+            "needsProcess": only_uses_process(self._sources)
+            if avoids_node_branch
+            else any(map(_PROCESS.search, self._sources.values())),
             "needsModule": asks_if_main and not _TESTS_FOR_COMMONJS.search(source),
             # as in `typeof require !== "undefined" && require.main === module`
             "onlyTestsIfMain": asks_if_main

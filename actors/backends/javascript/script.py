@@ -114,7 +114,7 @@ class Script:
         return self._step(lambda: self._begin(run))
 
     def _begin(self, run: Run) -> None:
-        module, facts = self._modules.entry(run.code)
+        module, facts = self._modules.entry(run.code, avoids_node_branch=run.avoids_node_branch)
         self._prepare(*_json(run.given), json.dumps(facts))
         self._context.begin(module, self._start)
 
@@ -167,7 +167,7 @@ class Script:
             failed = Ended("failed", f"the job called process.exit({code})", code=code)
             return failed if code else self._finished(self._output or "")
         if failure is not None:
-            return self._failed(explained(failure))
+            return self._failed(explained(failure, self._sources))
         return self._end_if_idle()
 
     def _end_if_idle(self) -> Ended | None:

@@ -96,6 +96,9 @@ _JAVASCRIPT: Final = {
         "The script refers to `run` or `main` without calling it, so the job fails. With `ignore`, "
         "JobD calls that function."
     ),
+    "node_branch": (
+        "Code found `process`, and failed in its branch for Node.js. With `ignore`, it finds none."
+    ),
     "entry_not_called": (
         "The script handled an error and ended before it had called `run` or `main`, so that "
         "function never ran."

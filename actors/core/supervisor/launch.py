@@ -124,6 +124,7 @@ class Script(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     context: Any = None  # of that registration
     has_files: bool = False  # the files in `Launch.cwd` are further modules
     calls_unclear_entry: bool = False  # JobD may call an entry to which the script refers
+    avoids_node_branch: bool = False  # code that tests for `process` finds none
 
 
 class Reuse(msgspec.Struct, frozen=True, array_like=True):

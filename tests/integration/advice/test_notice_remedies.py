@@ -63,6 +63,8 @@ FOLLOWED_ELSEWHERE = {
     "test_a_resume_as_another_user_gets_a_warning_whose_remedy_works",
     "server_unavailable": "integration/gpu/test_classes.py::"
     "test_a_map_and_a_job_wait_through_a_pause_and_other_calls_do_not",
+    "node_branch": "unit/javascript/test_stored_process.py::"
+    "test_a_branch_for_node_fails_with_the_key_that_avoids_it",
     "text_as_code": "unit/pipelines/test_inserted_text.py::"
     "test_free_text_is_refused_in_code_unless_you_mean_it",
     "unclear_entry": "unit/javascript/test_entry.py::"

@@ -73,6 +73,7 @@ OWN_TESTS = {
     "project_not_built": "integration/python/test_command_projects.py",
     "ray_driver_holds_gpu": "environments/pools/test_ray.py",
     "repeated_call": "integration/python/test_durable.py",
+    "node_branch": "unit/javascript/test_stored_process.py",
     "requirements_conflict": "integration/python/test_later_installations.py",
     "resumed_as_other_user": "integration/containers/test_builds.py",
     "secrets_in_container": "integration/containers/test_full_disk.py",
@@ -158,3 +159,8 @@ def test_a_broadcast_has_the_notices_of_its_jobs(node):
     path = f"/broadcast/{made['group_id']}"
     until(lambda: node.call("GET", path)["ended_at"])
     assert listed(node.call("GET", path)) == [("lossy_json", False)]
+
+
+def test_ignore_keeps_a_script_out_of_its_branch_for_node(run):
+    code = "const run = () => typeof process === 'undefined' || require('os')"
+    assert run({"type": "js", "code": code, "ignore": ["node_branch"]})[1]["state"] == "succeeded"

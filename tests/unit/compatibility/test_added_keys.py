@@ -30,7 +30,7 @@ __all__ = ["jobctl", "served"]
 
 BEFORE = DEFAULTS_SCHEMA - 1
 OF_COMMANDS = ("process_out_of_memory", "truncated_output", "unfinished_work")
-OF_SCRIPTS = ("ignored_locale", "undecoded_response", "replaced_work")
+OF_SCRIPTS = ("ignored_locale", "undecoded_response", "replaced_work", "node_branch")
 OF_CALLS = ("process_out_of_memory", "unfinished_work")
 OPTIONAL = [*OF_COMMANDS, "unmatched_artifacts"]
 JOB = {"type": "command", "cmd": "true", "artifacts": ["out"]}
@@ -94,6 +94,7 @@ CALL = {"type": "python", "backend": {"function": "f"}, "files": (FileSource(set
         ({"type": "js", "backend": {"code": "function run() {}"}}, ()),
         ({"type": "js", "backend": {"code": "function run() {} use(run)"}}, ("unclear_entry",)),
         ({"type": "js", "backend": {"code": "jobd.register(a)"}}, ("replaced_work",)),
+        ({"type": "js", "backend": {"code": "typeof process"}}, ("node_branch",)),
         ({"type": "wasm"}, ("truncated_output",)),
         ({"type": "container"}, OF_COMMANDS[:2]),
     ],

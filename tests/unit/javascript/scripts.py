@@ -56,7 +56,7 @@ def ran(
     """Run a job's code to its end. `answer` returns what a call comes to, or raises."""
     sent: list[FromWorker] = []
     setup = json.dumps({"function": function, **given}).encode()
-    run = Run(name, {name: code, **modules}, setup)
+    run = Run(name, {name: code, **modules}, setup, "node_branch" in given.get("ignore", ()))
     script = Script(sent.append, clock.monotonic, memory_bytes)
     end, answered = script.begin(run), 0
     while end is None:

@@ -36,3 +36,12 @@ def test_a_damaged_map_never_hides_the_error():
         mappings = "".join(rng.choices("AAACDg/+,;;!", k=rng.randrange(30)))
         sources = rng.choice([[], ["a"], [None], ["\ud800"], 5])
         assert ran(bundle(mappings, sources)).end.error.startswith("Error: a\n    at f (")
+
+
+@pytest.mark.parametrize(("origin", "how"), [("a.js", "done"), ("node_modules/a/a.js", "failed")])
+def test_in_a_stored_bundle_only_a_package_hides_process_by_any_property_of_that_name(origin, how):
+    code = "process.env.A;\nconst root = {}; root.process"
+    assert (
+        ran(bundle("AAAA;ACAA", ("main.js", origin), code), env={}, ignore=["node_branch"]).end.how
+        == how
+    )

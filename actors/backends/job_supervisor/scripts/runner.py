@@ -103,7 +103,8 @@ class Scripts:
         if worker.lacks:
             attempt.log_note(f"this job's sandbox is incomplete: {worker.lacks}")
         worker.ran += 1
-        self._send(worker, Run(script.code, script.modules, _given(attempt.launch, script)))
+        given = _given(attempt.launch, script)
+        self._send(worker, Run(script.code, script.modules, given, script.avoids_node_branch))
 
     def terminate(self, attempt: Attempt, cause: ExitReason, reason: str, grace_s: float) -> None:
         """End it. Only a script that is cancelled, and listens, has the whole grace."""

@@ -10,7 +10,7 @@ from actors.core.spec.job_types.job_type import JobType, LaunchContext
 from actors.core.spec.kinds import LINES, Field, map_of, text
 from actors.core.supervisor.launch import Launch, Script
 from actors.errors import NotFound
-from actors.model.added_keys import UNCLEAR_ENTRY
+from actors.model.added_keys import NODE_BRANCH, UNCLEAR_ENTRY
 from actors.model.ids import MODULE_RE
 from actors.model.type_keys import ScriptKeys
 
@@ -65,6 +65,7 @@ def _launch(launch: Launch, context: LaunchContext[ScriptKeys, tuple[str, ...]])
         context=keys.context,
         has_files=bool(spec.files),
         calls_unclear_entry=UNCLEAR_ENTRY in spec.ignore,
+        avoids_node_branch=NODE_BRANCH in spec.ignore,
     )
     return msgspec.structs.replace(launch, script=script)
 
