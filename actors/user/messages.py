@@ -13,7 +13,7 @@ JOB_ACTOR: Final = "/actor/0"  # the actor of a job
 ARRIVAL: Final = ""  # a call of this method is answered as soon as the earlier calls have arrived
 
 
-class Call(msgspec.Struct, frozen=True):
+class Call(msgspec.Struct, frozen=True, gc=False):
     """Call a method. Answered with its packed result, or with a stream of what it yields.
 
     No other call of any process has its `number`. `stored` has the position and the number of each

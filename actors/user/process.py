@@ -262,8 +262,10 @@ class Process:
 
     def _deliver(self, address: str, letter: Letter) -> None:
         loop = self.loop
-        is_new = address not in loop.cells and address not in loop.graveyard
-        if is_new and address.startswith(JOB_PREFIX):
+        if (cell := loop.cells.get(address)) is not None and letter.message.__class__ is Call:
+            cell.mailbox.offer(letter)  # a keeper needs no turn for a call
+            return
+        if cell is None and address not in loop.graveyard and address.startswith(JOB_PREFIX):
             if self.owner is not None:
                 loop.routes[self.owner.name].carry(address, letter)
                 return

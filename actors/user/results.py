@@ -50,7 +50,7 @@ class Results(Generic[T]):
         while not self._batch:
             if not self._more().get():
                 self._raise_end(StopIteration)
-        return unpack(self._batch.popleft())  # type: ignore[no-any-return]
+        return unpack(self._batch.popleft(), is_last_use=True)  # type: ignore[no-any-return]
 
     def __aiter__(self) -> Self:
         return self
@@ -59,7 +59,7 @@ class Results(Generic[T]):
         while not self._batch:
             if not await self._more():
                 self._raise_end(StopAsyncIteration)
-        return unpack(self._batch.popleft())  # type: ignore[no-any-return]
+        return unpack(self._batch.popleft(), is_last_use=True)  # type: ignore[no-any-return]
 
     def close(self) -> None:
         """Read no more: the generator is closed where it yields."""

@@ -16,7 +16,7 @@ from actors.user.messages import CancelCall, Kill
 from actors.user.options import NAMESPACE
 from actors.user.process import process
 from actors.user.ref import Ref, wait_for_all, wait_for_some
-from actors.user.values.packed import Packed, StoredBlob, data_of
+from actors.user.values.packed import Packed, StoredBlob, data_of, read_only
 from actors.user.values.packing import pack, resolved
 
 T = TypeVar("T")
@@ -82,7 +82,7 @@ def put(value: T) -> Ref[T]:
     wait_for_some(packed.refs, len(packed.refs), None)
     packed = resolved(packed)
     ref: Ref[T] = Ref("a value", 0)
-    blobs = tuple(StoredBlob(data_of(blob)) for blob in packed.blobs)
+    blobs = tuple(StoredBlob(read_only(data_of(blob))) for blob in packed.blobs)
     ref.settle(Packed(packed.body, blobs), None)
     return ref
 

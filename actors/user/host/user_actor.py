@@ -25,7 +25,7 @@ from actors.user.host.thread_workers import ThreadWorkers
 from actors.user.loop import ActorLoop
 from actors.user.messages import ARRIVAL, Call, CancelCall, Forget, Kill
 from actors.user.task_error import task_error
-from actors.user.values.packed import Packed
+from actors.user.values.packed import Packed, read_only
 
 
 class UserActor(LoopActor):
@@ -87,7 +87,7 @@ class UserActor(LoopActor):
         stored = self._stored.setdefault(node_of(letter.sender or ""), {})
         try:
             for at, number in call.stored:
-                blobs[at] = stored.setdefault(number, blobs[at])
+                blobs[at] = stored.setdefault(number, read_only(blobs[at]))
         except IndexError:
             letter.fail(InvalidInput("the call names a blob that it doesn't have"))
             return False

@@ -23,6 +23,7 @@ from actors.errors import ActorDied, ActorUnavailable, JobdError
 from actors.runtime.engine.actor import Context, LoopActor, handles
 from actors.runtime.engine.letter import Letter
 from actors.runtime.engine.outlet import Outlet
+from actors.runtime.messages.address import node_of
 from actors.runtime.messages.effects import Effects, Reply, ReplyTo
 from actors.user.blueprint import Description
 from actors.user.call_box import CallBox
@@ -80,6 +81,7 @@ class Keeper(LoopActor):
         self._box = CallBox(self._take_in)
         self._sent: dict[int, _Sent] = {}
         self._instance = ""  # its address
+        self._carry: Callable[[str, Letter], None] = loop.deliver
         self._room = 0  # for calls that it hasn't answered
         self._stored: set[int] = set()  # the blobs that it has
         self._last_call = ""
@@ -143,9 +145,7 @@ class Keeper(LoopActor):
         onward: ReplyTo = self._sent.setdefault(call.number, _Sent(self, letter))
         if reply.__class__ is Outlet:
             onward = feeding(self._loop, reply, onward)
-        self._loop.deliver(
-            self._instance, Letter(call, onward, None, letter.deadline_ms, letter.trace)
-        )
+        self._carry(self._instance, Letter(call, onward, None, letter.deadline_ms, letter.trace))
 
     def _without_known_blobs(self, call: Call) -> Call:
         blobs, stored = list(call.arguments.blobs), []
@@ -207,6 +207,8 @@ class Keeper(LoopActor):
         is_exact = described.max_restarts != 0 and described.max_task_retries != -1
         self._room = described.max_concurrency if is_exact else sys.maxsize
         self._instance = instance
+        route = self._loop.routes.get(node_of(instance))
+        self._carry = self._loop.deliver if route is None else route.carry
         self._send_waiting()
 
     def interrupted(self, why: str) -> None:

@@ -46,7 +46,7 @@ _TEXTS: Final = {
 
 
 class Data(msgspec.Struct):
-    """Bytes that nobody will change. Their receiver gets a buffer, which it must not keep."""
+    """Bytes that nobody will change. Their receiver gets a buffer, which it may keep if writable."""
 
     data: bytes
 
@@ -153,9 +153,8 @@ def from_parts(kind: str, *parts: Any) -> Any:
 
 def _array(described: Any, shape: list[int], data: Any) -> Any:
     numpy = import_module("numpy")
-    return numpy.frombuffer(data, numpy.lib.format.descr_to_dtype(described)).reshape(shape).copy()
-
-
+    array = numpy.frombuffer(data, numpy.lib.format.descr_to_dtype(described)).reshape(shape)
+    return array if array.flags.behaved else array.copy()  # it is aligned and writable
 def _tagged(tag: dict[str, Any], data: Any) -> Any:
     from actors.values.formats import read_data
 

@@ -10,7 +10,7 @@ import msgspec
 from actors.runtime.codec.values import Blob
 
 
-class Packed(msgspec.Struct, frozen=True):
+class Packed(msgspec.Struct, frozen=True, gc=False):  # a cycle through a ref ends with its call
     """The msgpack of a value, which refers to its large `blobs` and to its `refs` by position.
 
     Only a value without refs can be sent. `packing.when_resolved` puts their values inside it.
@@ -51,3 +51,9 @@ class StoredBlob:
 def data_of(blob: Blob) -> Blob:
     """Return the bytes of any blob."""
     return blob.data if blob.__class__ is StoredBlob else blob
+
+
+def read_only(blob: Blob) -> Blob:
+    """Return a blob whose memory no array can take."""
+    is_fixed = blob.__class__ is bytes or blob.__class__ is StoredBlob
+    return blob if is_fixed else memoryview(blob).toreadonly()

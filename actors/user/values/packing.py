@@ -19,11 +19,13 @@ from actors.errors import InvalidInput, JobdError, TooLarge
 from actors.runtime.codec.envelope import decode_error
 from actors.runtime.codec.values import Blob
 from actors.user.values import kinds
-from actors.user.values.packed import Packed, data_of
+from actors.user.values.packed import Packed, data_of, read_only
 
 _MARK: Final = msgpack.ExtType(1, b"")
 _MARK_BYTES: Final = msgpack.packb(_MARK)
 _LARGE: Final = limits.BLOB_FROM_BYTES
+_SCALARS: Final = frozenset((type(None), bool, float))
+_ENCODE: Final = msgspec.msgpack.encode
 OnLoop = Callable[[Callable[[], object]], None]
 
 
@@ -44,8 +46,8 @@ class _Packer(threading.local):
                 body = self.body_of([_MARK, "whole", self._blob(body)])  # the old buffer has grown
             return Packed(body, tuple(blobs), tuple(refs)) if blobs or refs else Packed(body)
         finally:
-            blobs.clear()
-            refs.clear()
+            if blobs or refs:
+                del blobs[:], refs[:]
 
     def _marked(self, value: Any) -> Any:
         kind = value.__class__
@@ -90,6 +92,8 @@ _PACKER: Final = _Packer()
 def pack(value: Any, name: str) -> Packed:
     """Fix a value. Raises TypeError or TooLarge, whose message calls the value `name`."""
     try:
+        if value.__class__ in _SCALARS:
+            return Packed(_ENCODE(value))
         return _PACKER.pack(_lifted(value) if value.__class__ is bytes else value)
     except (TypeError, ValueError, RecursionError, TooLarge) as error:
         raise _refusal(error, name) from None
@@ -124,11 +128,16 @@ def _refusal(error: Exception, name: str) -> Exception:
 _NO_ARGUMENTS: Final = pack([[], {}], "")
 
 
-def unpack(packed: Packed) -> Any:
-    """Return a new copy of a value, which anyone may have packed. Raises InvalidInput."""
+def unpack(packed: Packed, *, is_last_use: bool = False) -> Any:
+    """Return a new copy of a value, which anyone may have packed. Raises InvalidInput.
+
+    In the last use of a value, its arrays keep the memory in which they have arrived.
+    """
     try:
         if _MARK_BYTES not in packed.body:
             return msgpack.unpackb(packed.body, strict_map_key=False)
+        if not is_last_use:
+            packed = Packed(packed.body, tuple(map(read_only, packed.blobs)), packed.refs)
         return _unpacked(packed, packed.body)
     except JobdError:
         raise
@@ -143,7 +152,9 @@ def unpack(packed: Packed) -> Any:
 
 def unpack_arguments(packed: Packed) -> tuple[list[Any], dict[str, Any]]:
     """Return the arguments of a call, with values in place of those that are refs."""
-    args, kwargs = unpack(packed)
+    if packed.body == _NO_ARGUMENTS.body:
+        return [], {}
+    args, kwargs = unpack(packed, is_last_use=True)
     if _MARK_BYTES not in packed.body:
         return args, kwargs
     return [*map(_value, args)], {key: _value(each) for key, each in kwargs.items()}
