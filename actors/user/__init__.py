@@ -5,7 +5,7 @@
     actor_class, remote_function   @remote: options and .remote()     -> ActorHandle, Ref
     handle                         handle.method.remote(…)            -> Ref or Results
     verbs, pool                    get, wait, put, cancel, kill, get_actor, ActorPool
-    process                        this process's loop thread, which all other parts use
+    process, loop, calls           this process: its parts, its loop thread and its calls
     values/                        fixes arguments and results when they are handed over
     keeping/                       the caller's side: starts child processes and reaches jobs
     host/                          the actor's side: constructs the instance and runs its calls

@@ -13,11 +13,11 @@ import msgspec
 
 from actors.errors import JobdError
 from actors.runtime.engine.actor import Context
-from actors.runtime.engine.letter import Letter
 from actors.runtime.messages.address import at_node, node_of
 from actors.user.blueprint import Description
 from actors.user.handle import ActorHandle
 from actors.user.hub import Service
+from actors.user.loop import new_address
 from actors.user.messages import HUB, Call
 from actors.user.options import Options
 from actors.user.ref import Ref, refuse_on_the_loop
@@ -43,10 +43,10 @@ class Owner:
             refuse_on_the_loop("creating a job or a named actor")
             handle: ActorHandle = self._ask("create_for", *given, "").get()
             return handle
-        address, home = self._home.new_address(self.name), self._home
+        address, calls = new_address(self.name), self._home.calls
         created = self._ask("create_for", *given, address)
-        home.loop.on_loop(partial(home.departures.hold, address, created))
-        return ActorHandle(home, address, description)
+        self._home.loop.on_loop(partial(calls.departures.hold, address, created))
+        return ActorHandle(calls, address, description)
 
     def find(self, namespace: str, name: str) -> ActorHandle:
         """Return the actor that has a name. Raises NotFound."""
@@ -58,10 +58,8 @@ class Owner:
         return self._ask("call_function", name, keys, blueprint)
 
     def _ask(self, service: str, *args: Any) -> Ref[Any]:
-        ref: Ref[Any] = Ref(hub := at_node(self.name, HUB), 0)
-        letter = Letter(Call(service, 0, pack_arguments(args, {}, service)), ref)
-        self._home.loop.on_loop(partial(self._home.departures.send, hub, letter))
-        return ref
+        request = Call(service, 0, pack_arguments(args, {}, service))
+        return self._home.calls.ask(at_node(self.name, HUB), request)
 
 
 def services_for_children(home: Process) -> dict[str, Service]:

@@ -1,6 +1,6 @@
 """`Hub`: the actor through which an owner and its children ask each other for services.
 
-Its calls are packed like any others, but only a process that is trusted may make them.
+Its calls are packed like any others, but they run code, so not even a node may make them.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from typing import Any
 
 from actors.errors import Forbidden
 from actors.runtime.engine.actor import Context, LoopActor, handles
+from actors.runtime.messages.address import node_of
 from actors.runtime.messages.effects import Effects, Fail
 from actors.user.messages import Call
 from actors.user.values.packing import unpack
@@ -23,12 +24,14 @@ class Hub(LoopActor):
 
     mailbox_limit = sys.maxsize
 
-    def __init__(self, services: dict[str, Service]) -> None:
+    def __init__(self, services: dict[str, Service], is_family: Callable[[str], bool]) -> None:
+        self._is_family = is_family
         self._services = services
 
     @handles(Call)
     def _serve(self, message: Call, context: Context) -> Effects:
-        if context.principal is not None or message.method not in self._services:
+        is_trusted = context.principal is None and self._is_family(node_of(context.sender or ""))
+        if not is_trusted or message.method not in self._services:
             return [Fail(context.reply, Forbidden("only a process's own family may ask its hub"))]
         args: list[Any] = unpack(message.arguments)[0]
         self._services[message.method](context, *args)

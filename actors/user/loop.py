@@ -19,7 +19,7 @@ from actors.errors import ActorUnavailable, JobdError
 from actors.runtime.codec.hello import name_of_key
 from actors.runtime.hosts.host import LoopHost
 from actors.runtime.link.link import Link
-from actors.runtime.messages.address import SCHEME
+from actors.runtime.messages.address import SCHEME, at_node
 from actors.system.green_threads import is_green, start_loop_thread
 from actors.user.graveyard import Graveyard
 from actors.user.ref import Ref
@@ -114,6 +114,11 @@ class ActorLoop(LoopHost):
         """Stop the actors and the thread, from another thread."""
         self.post(self.closing.set)
         self._own_thread.result().join(timeout_s)
+
+
+def new_address(process: str) -> str:
+    """Return an address in a process that no actor has had, and that nobody can guess."""
+    return at_node(process, f"/actor/{secrets.randbits(63)}")
 
 
 def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop]:

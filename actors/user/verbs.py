@@ -98,7 +98,7 @@ def cancel(ref: Ref[Any], *, timeout: float | None = None) -> bool:
         return ref.cancel()
     if ref.done or not ref.call:  # a proxy's call has no number, and can't be cancelled
         return False
-    fate = process().ask(ref.address, CancelCall(ref.call)).get(timeout=timeout)
+    fate = process().calls.ask(ref.address, CancelCall(ref.call)).get(timeout=timeout)
     return fate in ("dropped", "cancelling")
 
 
@@ -109,7 +109,7 @@ def kill(handle: ActorHandle, *, no_restart: bool = True, timeout: float | None 
     Killing an actor that has already stopped does nothing.
     """
     try:
-        process().ask(handle._address, Kill(no_restart)).get(timeout=timeout)
+        process().calls.ask(handle._address, Kill(no_restart)).get(timeout=timeout)
     except ActorDied:
         return
 

@@ -103,9 +103,11 @@ def jobd() -> Iterator[Side]:
 @contextmanager
 def voter(directory: Path) -> Iterator[Side]:
     """Run a voter, a worker that accepts no connections, and the voter's caller."""
-    with voter_and_worker(directory, "--slots=4") as (cloud, pc):
-        with _process([sys.executable], "voter", JOBD_DATA=str(cloud.data)) as caller:
-            yield Side("voter", caller, (cloud.pid, pc.pid))
+    with (
+        voter_and_worker(directory, "--slots=4") as (cloud, pc),
+        _process([sys.executable], "voter", JOBD_DATA=str(cloud.data)) as caller,
+    ):
+        yield Side("voter", caller, (cloud.pid, pc.pid))
 
 
 @contextmanager

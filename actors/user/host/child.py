@@ -42,7 +42,7 @@ def _exit_with(lifeline: int) -> None:
 
 def _meet(home: Process, owner: str) -> None:
     home.owner = Owner(home, owner)
-    home.private.add(owner)
+    home.calls.private.add(owner)
     home.loop.default_route = home.loop.routes[owner]
 
 

@@ -71,11 +71,11 @@ class _Hosting:
 
     def _on_guest(self, process: str, is_here: bool) -> None:
         if is_here:
-            self._home.private.add(process)
+            self._home.calls.private.add(process)
             if process == self._owner:  # the constructor may call the owner's actors
                 self._home.loop.post(self._actor.begin)
         else:
-            self._home.private.discard(process)
+            self._home.calls.private.discard(process)
             self._actor.forget_caller(process)
 
     def _end(self, error: BaseException) -> None:

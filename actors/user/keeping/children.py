@@ -27,7 +27,7 @@ from actors.runtime.link.inbound import Forward
 from actors.runtime.messages.address import at_node
 from actors.runtime.messages.effects import ReplyTo
 from actors.user.keeping.keeper import Keeper, death
-from actors.user.loop import ActorLoop
+from actors.user.loop import ActorLoop, new_address
 from actors.user.messages import HUB, Call, Kill
 from actors.user.values.packed import Packed
 from actors.user.values.packing import pack_arguments, when_resolved
@@ -47,6 +47,9 @@ class Children:
         self._shared: _Child | None = None
         self._link = loop.private_link(admit=self._admit, forward=forward)
         loop.at_end.append(self._close)
+
+    def __contains__(self, process: str) -> bool:
+        return process in self._link.peers
 
     def child_for(self, place: ChildPlace, *, is_shared: bool) -> _Child:
         """Return the process for a new instance. Raises OSError."""
@@ -169,7 +172,7 @@ class ChildPlace:
         if child is not self._child:
             return
         described = self._keeper.description
-        instance = self._instance = at_node(child.name.get(), f"/actor/{secrets.randbits(63)}")
+        instance = self._instance = new_address(child.name.get())
         given = instance, msgspec.msgpack.encode(described), self._blueprint, sys.path
         request = Call("create", 0, pack_arguments(given, {}, described.class_name))
         made = self._loop.ask(at_node(child.name.get(), HUB), request, timeout_s=None)
@@ -212,8 +215,9 @@ class ChildPlace:
 
     def kill(self, done: ReplyTo) -> None:
         """End the actor, and answer once its own process is gone."""
-        child, self._has_left = self._child, True
-        self._end_instance()
+        child = self._child
+        self.leave()
+        self._keeper.killed()
         if child is None or self._keeper.description.is_async:
             done.set(None)
         else:

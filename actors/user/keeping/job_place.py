@@ -173,12 +173,15 @@ class JobPlace:
 
     def kill(self, done: ReplyTo) -> None:
         """Cancel the job, and answer once it has freed its GPU."""
-        self._following.cancel()
         ended = Ref[bool].of_call(partial(self._cluster.cancel, self._job_id, "killed", wait=True))
 
         def answer() -> None:
-            error = ended.failure()
-            done.set(None) if error is None else done.fail(error)
+            if (error := ended.failure()) is not None:
+                done.fail(error)
+                return
+            self._following.cancel()
+            self._keeper.killed()
+            done.set(None)
 
         ended.add_done_callback(partial(self._post, answer))
 

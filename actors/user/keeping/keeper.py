@@ -192,7 +192,6 @@ class Keeper(LoopActor):
             self._place.restart(reply.set)
         else:
             self._place.kill(reply)
-            self.died(death(f"{self.description.title} was killed", "killed"))
 
     @handles(Release)
     def _release(self, message: Release, context: Context) -> None:
@@ -229,6 +228,10 @@ class Keeper(LoopActor):
         """Fail the calls that haven't been sent. Later calls may succeed."""
         for letter in self._box.take_calls():
             letter.fail(error)
+
+    def killed(self) -> None:
+        """End for good, as someone has asked."""
+        self.died(death(f"{self.description.title} was killed", "killed"))
 
     def died(self, error: ActorDied) -> None:
         """End for good."""

@@ -12,6 +12,7 @@ from typing import Protocol
 
 from actors.errors import Conflict, JobdError, NotFound
 from actors.user.handle import ActorHandle
+from actors.user.keeping.keepers import Keepers
 from actors.user.options import Options
 from actors.user.ref import refuse_on_the_loop
 
@@ -32,19 +33,6 @@ class NameService(Protocol):
         """Give a name back; doesn't wait."""
 
 
-class Home(Protocol):
-    """The process, as its names need it."""
-
-    def begin(self, address: str) -> None:
-        """Start the first instance of an actor that was created without."""
-
-    def stop(self, address: str) -> None:
-        """End an actor."""
-
-    def find_elsewhere(self, key: Key) -> ActorHandle | None:
-        """Return the actor of a name that this process's owner knows, or that is a job."""
-
-
 class NoSuchActor(NotFound, ValueError):
     """No actor has that name. Programs for Ray catch ValueError."""
 
@@ -54,11 +42,12 @@ class NameTaken(Conflict, ValueError):
 
 
 class Names:
-    """The named child actors of one process."""
+    """The named child actors of one process. `elsewhere` finds a job, or an actor of the owner."""
 
-    def __init__(self, home: Home) -> None:
+    def __init__(self, keepers: Keepers, elsewhere: Callable[[Key], ActorHandle | None]) -> None:
         self.service: NameService | None = None
-        self._home = home
+        self._keepers = keepers
+        self._elsewhere = elsewhere
         self._own: dict[Key, ActorHandle] = {}
         self._lock = threading.Lock()
 
@@ -89,10 +78,10 @@ class Names:
         finally:
             if holder != address:
                 del self._own[key]
-                self._home.stop(address)
+                self._keepers.stop(address)
         if holder != address:
             return service.resolve(key)
-        self._home.begin(address)
+        self._keepers.begin(address)
         return handle
 
     def find(self, key: Key) -> ActorHandle:
@@ -107,7 +96,7 @@ class Names:
             except NotFound as error:
                 message, remedy = error.message, error.remedy
         try:
-            found = self._home.find_elsewhere(key)
+            found = self._elsewhere(key)
         except NotFound as error:
             found, message, remedy = None, error.message, error.remedy
         except JobdError as error:

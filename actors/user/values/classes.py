@@ -43,7 +43,7 @@ def record_class(name: str, fields: tuple[str, ...], *, is_tuple: bool) -> type:
 def enum_class(name: str, member: str, value: Any) -> type:
     """Return a stand-in for an enum, with one member."""
     mixed = type(value) if type(value) in (int, str) else None
-    return _named(enum.Enum("Member", {member: value}, type=mixed), name)  # type: ignore[misc]
+    return _named(enum.Enum("Member", {member: value}, type=mixed), name)
 
 
 def _named(cls: Any, name: str) -> type:

@@ -46,7 +46,7 @@ _TEXTS: Final = {
 
 
 class Data(msgspec.Struct):
-    """Bytes that nobody will change. Their receiver gets a buffer, which it may keep if writable."""
+    """Bytes that nobody will change. Their receiver may keep its buffer if that is writable."""
 
     data: bytes
 
@@ -88,7 +88,6 @@ def _standard_parts(value: Any) -> tuple[Any, ...]:
     match value:
         case collections.defaultdict(default_factory=made) if made in _FACTORIES.values():
             return "defaultdict", getattr(made, "__name__", ""), dict(value)
-        case collections.deque():
             return "deque", list(value), value.maxlen
         case range():
             return "range", value.start, value.stop, value.step
@@ -155,6 +154,8 @@ def _array(described: Any, shape: list[int], data: Any) -> Any:
     numpy = import_module("numpy")
     array = numpy.frombuffer(data, numpy.lib.format.descr_to_dtype(described)).reshape(shape)
     return array if array.flags.behaved else array.copy()  # it is aligned and writable
+
+
 def _tagged(tag: dict[str, Any], data: Any) -> Any:
     from actors.values.formats import read_data
 

@@ -266,3 +266,13 @@ def test_an_actor_that_stays_queued_says_why(caplog, monkeypatch):
     queued = make_worker(placement={"node": "absent"}).remote().add.remote()
     until(lambda: "[actor_waits]" in caplog.text)
     assert "Worker hasn't started" in caplog.text and not queued.done
+
+
+def test_a_job_can_have_child_actors(node):
+    child = make_worker(num_cpus=0)
+
+    @actors.remote
+    def count():
+        return child.remote(1).add.remote().get()
+
+    assert actors.get([count.remote(), count.remote()], timeout=90) == [2, 2]

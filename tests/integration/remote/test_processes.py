@@ -12,6 +12,8 @@ import pytest
 import actors
 from actors.errors import Forbidden, InvalidInput, TooLarge, Unauthenticated
 from actors.user import process
+from actors.user.messages import Call
+from actors.user.values.packing import pack_arguments
 from tests.integration.node_process import NodeProcess, until
 from tests.integration.remote.peer import peer
 from tests.unit.remote.actor_classes import Counter
@@ -287,3 +289,11 @@ def test_a_forked_child_is_refused() -> None:
     command = [sys.executable, "-Wignore:This process", "-c", FORKS]  # Python 3.12 warns of threads
     done = subprocess.run(command, capture_output=True, text=True, timeout=30)
     assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.usefixtures("other")
+def test_not_even_an_admin_can_have_another_process_create_an_actor() -> None:
+    owner = actors.get_actor("counter")._address.split("/actor/")[0]
+    request = Call("find", 0, pack_arguments(("default", "counter"), {}, ""))
+    with pytest.raises(Forbidden, match="own family"):
+        process.process().calls.ask(f"{owner}/hub", request).get(timeout=60)

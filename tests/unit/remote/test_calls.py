@@ -69,7 +69,7 @@ def test_only_public_methods_can_be_called(name: str) -> None:
     assert name not in dir(counter)
     with pytest.raises(actors.NotFound, match="Counter has no method"):
         # What a peer sends is not bound by our handles.
-        process().call(counter._address, name, pack_arguments((), {}, ""), None).get()
+        process().calls.call(counter._address, name, pack_arguments((), {}, ""), None).get()
 
 
 def test_a_misspelt_method_or_option_is_told_its_neighbour() -> None:

@@ -95,6 +95,6 @@ def test_a_stream_takes_refs_but_no_timeout() -> None:
     with pytest.raises(TypeError):
         counter.below.options(timeout=1)
     with pytest.raises(actors.JobdError, match="stream"):
-        process().call(counter._address, "below", pack_arguments((1,), {}, ""), None).get(
+        process().calls.call(counter._address, "below", pack_arguments((1,), {}, ""), None).get(
             timeout=60
         )
