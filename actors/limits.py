@@ -67,6 +67,11 @@ ACTOR_VALUE_BYTES: Final = 1024 * 1024 * 1024 + 64 * 1024
 ACTOR_QUEUE_BYTES: Final = 256 * 1024 * 1024
 # How long an actor that is a job outlives its connection to its owner, unless it is detached.
 ACTOR_OWNER_AWAY_S: Final = 120
+# An idle actor gets a warning once other work has waited this long for its GPU.
+ACTOR_GPU_WAIT_S: Final = 600
+# The actors that a node runs for each of its slots, if it has `WAITING_CALL_BYTES` for each.
+# Further actors wait.
+ACTORS_PER_SLOT: Final = 16
 # Actors that another process may watch. A further watch is rejected with Busy.
 WATCHES_PER_PEER: Final = 10_000
 # Open streams to another process. Further streams fail with Busy.

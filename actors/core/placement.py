@@ -16,6 +16,7 @@ Rules:
   of the node. The pool's free resources are not known: the pool itself makes the job wait.
 - A job fits only on a node that holds all of its datasets, and offers all of its devices.
 - A server for which a running job waits takes no slot, because its callers may hold them all.
+- An actor needs a free slot to start, and then lends it for good. A node bounds its actors instead.
 - A call with `reuse` can take over the GPUs of an idle worker of its kind, unless they are booked
   for other work. Nodes that have such a worker rank first.
 
@@ -33,6 +34,7 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import astuple, replace
 
+from actors import limits
 from actors.core.gpu.admission import CardRoom, beside, choose, keep, lack
 from actors.core.python.function_name import caller_of, function_of
 from actors.core.python.worker_settings import gpu_worker_kind
@@ -117,7 +119,13 @@ def without_slot(spec: JobSpec) -> JobSpec:
 
 def takes_slot(spec: JobSpec) -> bool:
     """Return whether a job counts against the slots of its node."""
-    return type(spec.server) is not _AwaitedServer
+    return type(spec.server) is not _AwaitedServer and not spec.is_actor
+
+
+def most_processes(node: NodeCapacity, per_slot: int) -> int:
+    """Return how many processes of one kind a node keeps although they have lent their slots."""
+    affordable = node.memory_total // limits.WAITING_CALL_BYTES
+    return max(node.slots_total, min(node.slots_total * per_slot, affordable))
 
 
 class _Among(Placement, frozen=True):
@@ -240,6 +248,7 @@ class NodeRoom(NamedTuple):
     held_back: HeldBack = HeldBack()
     deferred: frozenset[str] = frozenset()
     caps: tuple[Cap, ...] = ()
+    actors: int = 0
 
     @property
     def node(self) -> str:
@@ -295,7 +304,13 @@ class NodeRoom(NamedTuple):
             self.held_back,
             self.deferred,
             self.caps,
+            self.actors + spec.is_actor,
         )
+
+    @property
+    def is_full_of_actors(self) -> bool:
+        """Whether further actors must wait."""
+        return 0 < most_processes(self.capacity, limits.ACTORS_PER_SLOT) <= self.actors
 
     def defers(self, spec: JobSpec) -> bool:
         """Return whether a call must leave the room to the calls that its function awaits."""
@@ -363,6 +378,9 @@ def feasible(spec: JobSpec, room: NodeRoom) -> list[Reason]:
     elif room.defers(spec):
         text = "the job's function must leave room for the calls that it waits for"
         reasons.append(Reason("waiting_calls", text, False))
+    if spec.is_actor and room.is_full_of_actors:
+        text = f"the node already has {room.actors} actors, and takes no more (ACTORS_PER_SLOT)"
+        reasons.append(Reason("actors", text, False))
     free = node.free
     for kind in asked.beyond(free):
         text = f"needs {asked.text(kind)} {kind}, {free.text(kind)} free"
@@ -390,6 +408,7 @@ def fits(spec: JobSpec, room: NodeRoom) -> bool:
     if (
         (spec.files and _without_data(spec, room))
         or (spec.devices and _without_devices(spec, room))
+        or (room.actors and spec.is_actor and room.is_full_of_actors)
         or (room.conditions and _out_of_space(spec, room))
     ):
         return False
@@ -531,6 +550,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.resources,
         spec.gpu,
         type(spec.server),
+        spec.is_actor,
         spec.preempt and spec.priority,
         spec.checkpoint is None,
         spec.isolated,

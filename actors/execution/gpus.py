@@ -42,7 +42,7 @@ For example, the machine's owner starts a game while GPU jobs are queued:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 import msgspec
@@ -116,6 +116,7 @@ class Gpus(LoopActor):
 
     `has_ended` says whether an attempt has exited, because during an outage it stays in the view.
     `workers` returns the node's reused Python processes that hold a GPU, each with its call.
+    `idle_s` says for how long an actor has been idle, and `kept_gpus` what follows from that.
     """
 
     def __init__(
@@ -128,6 +129,8 @@ class Gpus(LoopActor):
         workers: Callable[[], Mapping[GpuWorker, str]],
         has_ended: Callable[[str], bool] = lambda _: False,
         has_started: Callable[[str], bool] = lambda _: True,
+        idle_s: Callable[[str], float] = lambda _: 0,
+        kept_gpus: Callable[[Mapping[str, float]], Iterable[tuple[str, Txn]]] = lambda _: (),
     ) -> None:
         super().__init__()
         self._view = view
@@ -137,6 +140,8 @@ class Gpus(LoopActor):
         self._local_stops = local_stops
         self._has_ended = has_ended
         self._has_started = has_started
+        self._idle_s = idle_s
+        self._kept_gpus = kept_gpus
         self._unused = UnusedGpus()
         self._recording: set[str] = set()  # the jobs with an undecided transaction
         self._workers = workers
@@ -206,7 +211,12 @@ class Gpus(LoopActor):
         self.meter.read(marked(message.cards, users), with_workers(running, idle))
         message = replace(message, cards=marked(message.cards, {e.pid: e.key for e in calls}))
         self._cards.measured(message, with_workers(running, calls), self.clock.now_ms())
-        return [*self._changed(), *self._record_unused(message, calls)]
+        idle_s = {attempt: self._idle_s(attempt) for attempt in self._actors()}
+        changes = [
+            *self._unused_gpus(message, calls, idle_s),
+            *(self._kept_gpus(idle_s) if idle_s else ()),
+        ]
+        return [*self._changed(), *self._record(changes)]
 
     @handles(Unmeasured)
     def unmeasured(self, message: Unmeasured, context: Context) -> Effects:
@@ -296,9 +306,18 @@ class Gpus(LoopActor):
                 found[mark_of(key)] = Running(job_id, entry.record.gpus, has_checkpoint)
         return found
 
-    def _record_unused(
-        self, measured: Measured, calls: Mapping[GpuWorker, str]
-    ) -> Iterator[Effect]:
+    def _actors(self) -> Iterator[str]:
+        """Yield the attempts of this node's actors that hold GPUs."""
+        for key, entry in self._view.scan(keys.ATTEMPTS):
+            if entry.record.node == self._node and entry.record.gpus:
+                spec = self._view.get(keys.spec(keys.attempt_parts(key)[0]))
+                if spec is not None and spec.record.is_actor:
+                    yield key
+
+    def _unused_gpus(
+        self, measured: Measured, calls: Mapping[GpuWorker, str], of_actors: Mapping[str, float]
+    ) -> Iterator[tuple[str, Txn]]:
+        """An idle actor has no reason to use its GPU, so that time doesn't count."""
         if measured.cuda_problem:  # the job isn't to blame
             self._unused.interrupt()
             return
@@ -308,15 +327,23 @@ class Gpus(LoopActor):
             if entry.record.node == self._node and entry.record.gpus and key not in calls.values():
                 mark = mark_of(key)
                 attempts[mark], held[mark] = key, entry.record.gpus
-        started = {mark for mark, key in attempts.items() if self._has_started(key)}
+        started = {
+            mark
+            for mark, key in attempts.items()
+            if self._has_started(key) and not of_actors.get(key)
+        }
         for worker in calls:  # its latest call gets the warning
             mark = mark_of(worker.key)
             attempts[mark], held[mark] = worker.call, worker.gpus
             started.add(mark)
         for mark, idle_s in self._unused.read(measured.cards, held, started).items():
             job_id, _, _ = keys.attempt_parts(attempt := attempts[mark])
-            txn = record_unused_gpu(self._view, attempt, idle_s, self.clock.now_ms())
-            if txn is not None and job_id not in self._recording:
+            if txn := record_unused_gpu(self._view, attempt, idle_s, self.clock.now_ms()):
+                yield job_id, txn
+
+    def _record(self, changes: Iterable[tuple[str, Txn]]) -> Iterator[Effect]:
+        for job_id, txn in changes:
+            if job_id not in self._recording:
                 self._recording.add(job_id)
                 yield Ask(addresses.REPLICA, SubmitTxn(txn), _Recorded(job_id), timeout_s=None)
 

@@ -54,6 +54,7 @@ from typing import Final
 import msgspec
 
 from actors import addresses
+from actors.core.alert.idle_actors import record_kept_gpus
 from actors.core.cluster.availability import cordoned
 from actors.core.cluster.hold import is_on_hold
 from actors.core.cluster.node_state import drain_ends
@@ -65,7 +66,7 @@ from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import ServerUse
 from actors.core.scheduling.waiting import WaitingWork
 from actors.core.store.state import State
-from actors.core.store.txn import Committed, Result
+from actors.core.store.txn import Committed, Result, Txn
 from actors.core.store.view import Change
 from actors.core.supervisor.supervisor_protocol import GpuWorkers
 from actors.errors import NotFound
@@ -517,6 +518,11 @@ class Scheduler(StoreActor):
     def samples(self) -> Iterator[tuple[str, JobSpec]]:
         """The id and the spec of each kind of job that waits for capacity or for files."""
         return self._waiting.samples()
+
+    def kept_gpus(self, idle_s: Mapping[str, float]) -> Iterator[tuple[str, Txn]]:
+        """Yield what to record of the work that waits for the GPUs of these actors."""
+        queued = self._waiting.first_askers
+        return record_kept_gpus(self.view, idle_s, queued, self._own.room, self._now_ms())
 
     def _now_ms(self) -> int:
         return self.clock.now_ms()

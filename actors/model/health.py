@@ -11,6 +11,7 @@ from actors import limits
 SKIPPED: Final = "skipped"  # the finding and the news of scheduled times without a run
 UNPROCESSED: Final = "unprocessed"  # the finding and the news of records that a group has passed
 STARTED_OVER: Final = "started over"  # the finding and the news of a job that hasn't resumed
+KEEPS_GPU: Final = "idle"  # the finding and the news of an actor whose GPU other work needs
 HOLDS_RUNS: Final = "was interrupted"  # the finding and the news of a run with held runs behind it
 
 NEWEST_ARTIFACTS_SCHEMA: Final = 13

@@ -80,6 +80,14 @@ class UnusedGpu(msgspec.Struct, frozen=True, array_like=True, gc=False):
     is_long: bool  # for `GPU_UNUSED_RUNNING_S`
 
 
+class KeptGpu(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The attempt of an idle actor, and a job that waits for its GPU."""
+
+    n: int
+    waiter: str
+    is_first: bool  # no other waiter has come before it
+
+
 class StartedOver(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """An attempt whose epochs or steps began with `first`, after another had `reached` more."""
 
@@ -171,6 +179,7 @@ class Job(Progress, frozen=True, array_like=True, kw_only=True):
     started_over: StartedOver | None = None  # the first, of any task
     stays_with: str = ""  # the key of its ancestor's definition or app, if a lone node holds that
     work_node: WorkNode | None = None  # that of its definition, when the job was accepted
+    kept_gpu: KeptGpu | None = None
 
     @property
     def original(self) -> str:

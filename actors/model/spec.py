@@ -19,6 +19,7 @@ from actors.model.cache_lookup import CacheLookup
 from actors.model.gpu import GpuRequest
 from actors.model.job_files import Artifacts, FileSource, start_files, without_origins
 from actors.model.key_facts import UNCACHED, CachePart
+from actors.model.labels import ACTOR
 from actors.model.origin import Origin
 from actors.model.project import ProjectMark
 from actors.model.recurrence import Recurrence
@@ -296,6 +297,11 @@ class JobSpec(msgspec.Struct, frozen=True, array_like=True, gc=False, kw_only=Tr
         if self.confined and self.placement.pool is None:
             return self.type in PROCESS_TYPES
         return self.isolated
+
+    @property
+    def is_actor(self) -> bool:
+        """Whether it hosts a user's actor (`actors/user/host/job.py`)."""
+        return ACTOR in self.labels and self.type == "python"
 
     @property
     def is_untrusted(self) -> bool:

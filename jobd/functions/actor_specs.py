@@ -14,9 +14,10 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.conversion import UNCHANGED
+from actors.core.python.function_name import REMOTE_MODULE
 from actors.core.spec.job_types.requirements import script_block
 from actors.errors import InvalidInput
-from actors.model.labels import ACTOR, ACTOR_NAMESPACE
+from actors.model.labels import ACTOR, ACTOR_DETACHED, ACTOR_NAMESPACE
 from actors.sent_code.local_modules import local_modules
 from actors.user.blueprint import Description, definition_in
 from actors.user.options import Options, attempts
@@ -33,7 +34,6 @@ from jobd.functions.spec_keys import job_name, with_stored_retries
 from jobd.notices import ignoring, report_once
 
 _HOST: Final = "actors.user.host.job"
-_MODULE: Final = "jobd_remote.py"
 
 
 def actor_spec(
@@ -48,9 +48,8 @@ def actor_spec(
     keys: dict[str, Any] = {
         "name": options.name or job_name(description.class_name),
         "labels": {ACTOR: options.name or "-", ACTOR_NAMESPACE: options.namespace}
-        | (own_job_label(of_attempt=True) if owner else {}),
+        | (own_job_label(of_attempt=True) if owner else {ACTOR_DETACHED: "true"}),
         "description": f"the actor {description.title}",
-        "output_schema": {"type": "string"},  # so an exit with code 0 is a crash too
         "retry": attempts(options.max_restarts) if options.max_restarts else None,
     }
     if options.name:
@@ -74,8 +73,14 @@ def _spec(
     code = f"{_declared_needs(script)}from {_HOST} import {function}\n"
     with ignoring(keys):
         keys = with_absolute_paths(with_env_file(with_durations(keys), root, report_once), root)
-        spec = {"type": "python", "module": _MODULE, "code": code, "function": function, **keys}
-        spec = with_own_python(with_own_code(spec, Source(root, _MODULE, code)))
+        spec = {
+            "type": "python",
+            "module": REMOTE_MODULE,
+            "code": code,
+            "function": function,
+            **keys,
+        }
+        spec = with_own_python(with_own_code(spec, Source(root, REMOTE_MODULE, code)))
     if not keys.get("project"):
         modules = local_modules(definition_in(blueprint).decoded())
         files = [{"source": str(path), "target": path.name} for path in modules]

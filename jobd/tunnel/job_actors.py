@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
+import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.core.python.variables import ACTOR_SOCKET
+from actors.core.python.variables import ACTOR_IDLE, ACTOR_SOCKET
 from actors.core.tunnel import ActorDoor
 from actors.errors import Conflict
 from jobd.tunnel.ends import End, SocketEnd
@@ -42,6 +43,14 @@ class JobActors:
         with SocketEnd(connection, "the actor") as end:
             await end.send(f"{door.token_id or '-'} {' '.join(door.scopes)}\n".encode())
             yield end
+
+    def idle_s(self, attempt: str) -> float:
+        """Return for how long an actor has been idle, or 0 if it is busy."""
+        for each in _FOLDERS:
+            with suppress(OSError):
+                mark = self._folder_of(attempt) / each / ACTOR_IDLE
+                return max(time.time() - mark.lstat().st_mtime, 0)
+        return 0
 
 
 def _connected(folder: Path) -> socket.socket | None:

@@ -19,6 +19,7 @@ from actors.core.python.app_name import APP
 from actors.core.spec.quantity import duration_text
 from actors.model.health import (
     HOLDS_RUNS,
+    KEEPS_GPU,
     SKIPPED,
     STARTED_OVER,
     UNPROCESSED,
@@ -28,13 +29,14 @@ from actors.model.health import (
 from actors.model.hook import Delivery
 
 FAILED: Final = "failed"  # the news of separate failures
-_BESIDE_STATE: Final = (FAILED, HOLDS_RUNS, SKIPPED, STARTED_OVER, UNPROCESSED)
+_BESIDE_STATE: Final = (FAILED, HOLDS_RUNS, KEEPS_GPU, SKIPPED, STARTED_OVER, UNPROCESSED)
 _FOLLOW_UP: Final = "An earlier message was not confirmed, so you may know this already."
 _VERBS: Final = {
     "cancelled": "was cancelled",
     "clock": "stands still",
     "disabled": "is disabled",
     "incomplete": "is incomplete",
+    KEEPS_GPU: "is idle, but keeps its GPU",
     "missed": "missed a run",
     "overdue": "is overdue",
     "skipped": "skipped a run",

@@ -53,6 +53,7 @@ from actors.model.event import EventDraft
 from actors.model.idempotency import IdempotencyKey
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL, Job, JobState
+from actors.model.labels import is_owned_actor
 from actors.model.spec import JobSpec, Trigger
 
 Events = tuple[EventDraft, ...]
@@ -337,6 +338,11 @@ def _check_repeatable(job_id: str, spec: JobSpec) -> None:
         raise Conflict(
             f"job {job_id} belongs to the server {spec.name}, which starts on demand",
             remedy=f"send it a request, for example through `jobctl job forward {spec.name}`",
+        )
+    if is_owned_actor(spec.labels):
+        raise Conflict(
+            f"job {job_id} was an actor, and only the program that has created it could use it",
+            remedy="run that program again",
         )
 
 

@@ -12,6 +12,7 @@ CODES: Final[dict[str, str]] = {
     "fresh_start": (
         "An attempt started without the job's latest checkpoint, so it repeats some work."
     ),
+    "idle_actor": "An idle actor keeps a GPU for which other work has waited ten minutes.",
     "malformed_date": (
         "An input isn't a date of its schema's `format`. It is refused, unless this is ignored."
     ),

@@ -8,6 +8,7 @@ from actors.core.python.app_name import APP
 from actors.model.spec import JobSpec
 
 DJANGO_ENTRY: Final = "run_django_task"
+REMOTE_MODULE: Final = "jobd_remote.py"  # of all actors and remote functions
 
 
 def function_of(spec: JobSpec) -> str:
@@ -17,8 +18,8 @@ def function_of(spec: JobSpec) -> str:
     if spec.app_call is not None:
         return f"{spec.app_call.app}:{spec.app_call.function}"
     function = spec.backend.get("function")
-    if function == DJANGO_ENTRY:  # it runs every task, and each job is named after its task
-        function = spec.name
+    if function == DJANGO_ENTRY or spec.backend.get("module") == REMOTE_MODULE:
+        function = spec.name  # these entries run any code, and each job is named after its code
     return f"{spec.labels.get(APP) or spec.backend.get('module')}:{function}"
 
 

@@ -53,6 +53,7 @@ RESULT_FILES: Final = ".jobd-result"  # the folder among the artifacts with a re
 RESULTS: Final = "JOBD_RESULT_FILES"  # a variable with the folder from which the node collects them
 SMALL_OUTPUT: Final = "JOBD_SMALL_OUTPUT"  # a variable that moves large plain JSON there too
 ACTOR_SOCKET: Final = "actor.sock"  # beside the output file of an actor's job
+ACTOR_IDLE: Final = "actor.idle"  # beside that socket; it is created when the actor becomes idle
 GUARDED_FILES: Final = ".jobd-guarded"  # a file that a call's process takes (`guarded_files.py`)
 # The variables that a client puts into a spec by itself, for a project, an env file or a function.
 ADDED_BY_CLIENT: Final = frozenset(

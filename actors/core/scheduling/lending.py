@@ -17,7 +17,7 @@ import msgspec
 
 from actors import limits
 from actors.core.job.work import Work
-from actors.core.placement import HeldBack, NodeCapacity, NodeRoom
+from actors.core.placement import HeldBack, NodeCapacity, NodeRoom, most_processes
 from actors.core.python.function_name import function_of
 from actors.core.scheduling.wait_graph import Waiter, WaitGraph, attempts_of, first_queued
 from actors.model.job import Job
@@ -61,8 +61,7 @@ def is_child(job: Job) -> bool:
 
 def most_waiting(node: NodeCapacity) -> int:
     """Return the number of waiting calls at which a node holds their functions back."""
-    affordable = node.memory_total // limits.WAITING_CALL_BYTES
-    return max(node.slots_total, min(node.slots_total * limits.WAITING_CALLS, affordable))
+    return most_processes(node, limits.WAITING_CALLS)
 
 
 def with_loans(room: NodeRoom, waits: Sequence[Wait]) -> NodeRoom:

@@ -167,7 +167,7 @@ def _holders(view: View, node: NodeRoom, what: str) -> list[str]:
         work = load_job(view, keys.attempt_parts(key)[0])
         if work is None or work.spec.placement.pool is not None:
             continue
-        has_slot = not work.job.is_awaited and key not in lenders
+        has_slot = not (work.job.is_awaited or work.spec.is_actor or key in lenders)
         if what in work.spec.resources.kinds or (what == "slots" and has_slot):
             holders.append(work.job_id)
     return holders

@@ -46,6 +46,7 @@ class Taken(msgspec.Struct, frozen=True):
     slots: int = 1
     worker_kind: str = ""  # of the worker that keeps its GPUs afterwards
     has_pool_gpus: bool = False
+    is_actor: bool = False
 
 
 def taken_by(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:
@@ -53,7 +54,10 @@ def taken_by(spec: JobSpec, gpus: tuple[GpuGrant, ...]) -> Taken:
     kind = gpu_worker_kind(spec) if gpus else ""
     pool = spec.placement.pool
     has_pool_gpus = pool is not None and spec.gpu is not None
-    return Taken(spec.resources, gpus, spec.executor, pool, takes_slot(spec), kind, has_pool_gpus)
+    slots = takes_slot(spec)
+    return Taken(
+        spec.resources, gpus, spec.executor, pool, slots, kind, has_pool_gpus, spec.is_actor
+    )
 
 
 def is_usable(worker: GpuWorker, cards: Iterable[Card]) -> bool:
@@ -84,7 +88,8 @@ def room_beside(
     rooms = card_rooms(cards, grants)
     usable = tuple([each for each in idle if is_usable(each, [room.card for room in rooms])])
     capacity = total.with_free(shared, free)
-    return NodeRoom(capacity, rooms, own, pools, conditions, lacked, workers=usable)
+    actors = sum([taken.is_actor for taken in held])
+    return NodeRoom(capacity, rooms, own, pools, conditions, lacked, workers=usable, actors=actors)
 
 
 def settled(room: NodeRoom) -> NodeRoom:
@@ -108,6 +113,7 @@ def overlap(room: NodeRoom, other: NodeRoom) -> NodeRoom:
         capacity=a.with_free(min(a.slots_free, b.slots_free), free),
         cards=tuple(map(_card_overlap, room.cards, other.cards)),
         workers=tuple([each for each in room.workers if each in other.workers]),
+        actors=max(room.actors, other.actors),
         own_slots={
             name: Slots(slots.total, min(slots.free, other.own_slots[name].free))
             for name, slots in room.own_slots.items()

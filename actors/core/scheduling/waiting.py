@@ -308,6 +308,10 @@ class WaitingWork:
         place = work.job_id, work.task_index
         return self.asker(work) if place in self.backlog or self.blocked.place_of(*place) else None
 
+    def first_askers(self) -> Iterator[Asker]:
+        """Yield the best work of each shape, if it lacks only room."""
+        return filter(None, map(self._lacking_only_room, self.backlog.heads()))
+
     def displaced(self) -> Iterator[Asker]:
         """Yield the interrupted work that is still exiting, or lacks only room."""
         for work in filter(None, (load(self._view, *work_of(key)) for key in self._displaced)):

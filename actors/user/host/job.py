@@ -7,21 +7,26 @@ import inspect
 import os
 import sys
 import time
+from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, override
 
 import msgspec
 
 from actors import limits
 from actors.core.python.failures import Fatal
+from actors.core.python.variables import ACTOR_IDLE
 from actors.runtime.engine.future import LoopFuture
+from actors.runtime.engine.letter import Letter
 from actors.runtime.messages.address import at_node
 from actors.user.blueprint import Description, unpacked_blueprint
 from actors.user.host.instance import loaded
 from actors.user.host.main_thread import lend_main_thread, on_main_thread
 from actors.user.host.porter import Porter
 from actors.user.host.user_actor import UserActor
+from actors.user.loop import ActorLoop
 from actors.user.messages import JOB_ACTOR
 from actors.user.process import Process, process
 from actors.user.ref import wait_for_some
@@ -42,6 +47,35 @@ def serve(description: dict[str, Any], owner: str, blueprint: list[bytes]) -> No
     lend_main_thread()
 
 
+class _WatchedActor(UserActor):
+    """Shows its node by a file since when it has been idle."""
+
+    def __init__(
+        self,
+        loop: ActorLoop,
+        description: Description,
+        blueprint: Packed,
+        made: LoopFuture[None],
+        on_end: Callable[[BaseException], None],
+    ) -> None:
+        super().__init__(loop, description, blueprint, made, on_end)
+        self._mark = Path(os.environ["JOBD_OUTPUT"]).with_name(ACTOR_IDLE)
+        self._is_marked = False
+
+    def mark_if_idle(self) -> None:
+        if not (self._is_marked or self.is_busy):
+            with suppress(OSError):  # a full disk costs only the warning
+                self._mark.touch()
+                self._is_marked = True
+
+    @override
+    def _take_in(self, letter: Letter) -> None:
+        if self._is_marked:  # at once, because the call may keep this thread from running
+            self._is_marked = False
+            self._mark.unlink(missing_ok=True)
+        super()._take_in(letter)
+
+
 class _Hosting:
     def __init__(
         self, home: Process, description: Description, blueprint: Packed, owner: str
@@ -49,7 +83,7 @@ class _Hosting:
         self._home = home
         self._owner = owner
         self._made: LoopFuture[None] = LoopFuture()
-        self._actor = UserActor(home.loop, description, blueprint, self._made, self._end)
+        self._actor = _WatchedActor(home.loop, description, blueprint, self._made, self._end)
 
     async def run(self) -> None:
         loop = self._home.loop
@@ -62,10 +96,16 @@ class _Hosting:
         loop.spawn(lambda: self._actor, at_node(self._home.id, JOB_ACTOR), restart="temporary")
         if not self._owner:
             self._actor.begin()
-        first_s = time.monotonic() + limits.ACTOR_OWNER_AWAY_S
-        while not self._owner or porter.has(self._owner) or time.monotonic() < first_s:
+        began_s = time.monotonic()
+        while (
+            not self._owner
+            or porter.has(self._owner)
+            or time.monotonic() - began_s < limits.ACTOR_OWNER_AWAY_S
+        ):
             await asyncio.sleep(_LOOK_S)
             porter.forget_absent()
+            if self._made.done:
+                self._actor.mark_if_idle()
         Path(os.environ["JOBD_OUTPUT"]).write_text('"abandoned"')
         _exit("the actor ends, because its owner has been away for two minutes", 0)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from actors.core.cluster.node_names import name_of
+from actors.core.job.display.idle_actor import idle_actor_notice
 from actors.core.job.display.started_over import started_over_notice
 from actors.core.job.display.unused_gpu import unused_gpu_notice
 from actors.core.job.work import load
@@ -22,6 +23,8 @@ def notices_during(view: View, job_id: str, task: int, attempt: int) -> Iterator
     job, notices = entry.record, []
     if job.unused_gpu == UnusedGpu(task, attempt, is_long=True):
         notices.append(unused_gpu_notice(view, job_id, job))
+    if job.kept_gpu and job.kept_gpu.is_first:
+        notices.append(idle_actor_notice(view, job_id, job))
     if job.has_started_over(task, attempt):
         notices.append(started_over_notice(view, job_id, job))
     for notice in filter(None, notices):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from actors.model.labels import ACTOR
 from jobd.cli.base.drawing.words import short, when
 
 _CELL_CHARS: Final = 80
@@ -13,6 +14,11 @@ _DEFAULT_PRIORITY: Final = 50
 def display_name(job: dict[str, Any]) -> str:
     """Return the name under which lists show a job."""
     return str(job.get("display_name") or job["name"])
+
+
+def shown_type(job: dict[str, Any]) -> str:
+    """Return a job's type for people. For the API, an actor is a Python job."""
+    return "actor" if ACTOR in job["labels"] else str(job["type"])
 
 
 def shown_state(job: dict[str, Any]) -> str:

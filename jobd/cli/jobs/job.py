@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from actors.core.python.function_name import REMOTE_MODULE
 from actors.core.text.commits import commit_text
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB
@@ -16,7 +17,7 @@ from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.gpu_text import use_text
 from jobd.cli.base.job_lookup import ONLY, look_up
-from jobd.cli.base.job_text import display_name
+from jobd.cli.base.job_text import display_name, shown_type
 from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.namesakes import check_name_to_delete, mention_starter
 from jobd.cli.base.output import (
@@ -103,7 +104,12 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     )
     apart += ("output_kept", "output_deleted")
     shown = {key: each for key, each in job.items() if key not in apart}
-    return shown | names | kept_rows(session, job) | {"output": shown_output(session.client, job)}
+    shown |= names | kept_rows(session, job)
+    spec = job.get("spec") or {}
+    if spec.get("backend", {}).get("module") == REMOTE_MODULE:  # its values are packed
+        readable = {key: each for key, each in spec.items() if key not in ("backend", "input")}
+        return shown | {"type": shown_type(job), "spec": readable, "output": ""}
+    return shown | {"output": shown_output(session.client, job)}
 
 
 def _image_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:

@@ -12,7 +12,7 @@ from click.core import ParameterSource
 from jobd.cli.base.complete import RUN
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.drawing.layout import Cell, Column, Layout
-from jobd.cli.base.job_text import beyond_state, display_name
+from jobd.cli.base.job_text import beyond_state, display_name, shown_type
 from jobd.cli.base.options import cursor_option, limit_option
 from jobd.cli.base.output import (
     age,
@@ -43,7 +43,7 @@ STATES: Final = click.Choice(
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("ID", lambda job: job["id"]),
     ("NAME", display_name),
-    ("TYPE", lambda job: job["type"]),
+    ("TYPE", shown_type),
     ("STATE", state),
     ("AGE", lambda job: age(job["submitted_at"])),
 )

@@ -9,6 +9,7 @@ from typing import Any, Final
 from actors.core.python.variables import ADDED_BY_CLIENT
 from actors.core.spec.shebang import shown_script
 from actors.core.text.sizes import size_text
+from actors.model.labels import is_owned_actor
 from jobd.cli.base.drawing.details import (
     Facts,
     Whole,
@@ -40,6 +41,7 @@ from jobd.cli.base.job_text import (
     other_date,
     priority_text,
     shown_state,
+    shown_type,
     starter_text,
 )
 from jobd.cli.base.output import because
@@ -136,12 +138,12 @@ def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
     spec = job.get("spec") or {}
     return {
         "Description": spec.get("description"),
-        "Type": "" if job["type"] == "command" else job["type"],
+        "Type": "" if job["type"] == "command" else shown_type(job),
         "Command": [Whole(line) for line in _command(job, spec)],
         "Image": [spec.get("backend", {}).get("image", ""), texts.get("image") or ""],
         "Directory": spec.get("cwd"),
         "Code": texts.get("origin"),
-        "Input": value_text(spec.get("input")),
+        "Input": value_text((texts.get("spec") or {}).get("input")),
         "Variables": _own_variables(spec),
         "Uploads": _uploads(spec),
         "Needs": _needs(spec),
@@ -236,7 +238,7 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     if has_checkpoint(job):
         resume = f"jobctl run --resume {id_of(job['id'])}"
         return next_step("To continue from its checkpoint", resume)
-    if would_fail_again(job):
+    if would_fail_again(job) or is_owned_actor(job["labels"]):
         return []
     return next_step("To run it again", retry_line(job, id_of(job["id"])))
 

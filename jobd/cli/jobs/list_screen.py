@@ -8,7 +8,7 @@ from typing import Any, Final
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.layout import Cell, Layout
 from jobd.cli.base.drawing.words import dim, joined, mark, relative, short, state_label, took
-from jobd.cli.base.job_text import cause_text, priority_text, run_state, shown_state
+from jobd.cli.base.job_text import cause_text, priority_text, run_state, shown_state, shown_type
 from jobd.cli.base.output import age, item_lines
 from jobd.cli.base.screen_reads import JobTitles
 from jobd.cli.base.session import Session
@@ -38,7 +38,7 @@ def jobs_layout(session: Session, *, is_filtered: bool) -> Layout:
             ("NODE", lambda job: "" if job.get("last_run") else session.place_of(job)),
             ("AGE", lambda job: age(_work(job).get("created_at") or job["submitted_at"])),
             ("TOOK", lambda job: took(_work(job))),
-            ("DETAIL", lambda job: joined(kept_mark(job), _detail(job))),
+            ("DETAIL", lambda job: joined(_actor_mark(job), kept_mark(job), _detail(job))),
         ),
         drop=("NODE", "TOOK", "AGE"),
         shorten=("NAME", "DETAIL"),
@@ -89,6 +89,10 @@ def queue_layout(session: Session) -> Layout:
 def kept_mark(job: dict[str, Any]) -> str:
     """Return the mark of a job that `jobctl job keep` protects, or ""."""
     return "kept" if job.get("is_kept") and not _folded(job) else ""
+
+
+def _actor_mark(job: dict[str, Any]) -> str:
+    return "actor" if shown_type(job) == "actor" else ""
 
 
 def _folded(job: dict[str, Any]) -> str:

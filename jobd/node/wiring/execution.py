@@ -60,6 +60,7 @@ from jobd.node.wiring.containers import ContainerClient
 from jobd.node.wiring.extras import ExtraClient
 from jobd.node.wiring.gpus import start_gpus
 from jobd.node.wiring.local_stops import local_stops, start_local_stops
+from jobd.node.wiring.tunnels import job_actors
 from jobd.node.wiring.working_directories import start_working_directories
 from jobd.system.machine import this_machine
 
@@ -90,7 +91,7 @@ def start_execution(
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
     node, data = directory.node_id, directory.path
     start_local_stops(actors, state, node, data)
-    gpus = start_gpus(actors, state, node, probe, settings.gpu)
+    gpus = start_gpus(actors, state, node, probe, settings.gpu, job_actors(data).idle_s)
     pool_link = partial(PoolLink, view=state, cluster=cluster, open_secret=vault.open)
     _start_links(actors, data, ports, settings.pools, pool_link)
     job_types = _configured(settings, data)

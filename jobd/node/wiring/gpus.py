@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 
 from actors import addresses
@@ -10,6 +11,7 @@ from actors.core.gpu.cards import Cards
 from actors.core.gpu.foreign import Thresholds
 from actors.core.gpu.measurement import GpuProbe
 from actors.core.spec.quantity import duration_ms
+from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.execution.assembly import Live
 from actors.execution.gpus import Gpus
@@ -29,7 +31,12 @@ def gpu_probe(host: LoopHost) -> Probe:
 
 
 def start_gpus(
-    actors: PinnedActors, view: View, node: str, probe: GpuProbe, settings: GpuSection
+    actors: PinnedActors,
+    view: View,
+    node: str,
+    probe: GpuProbe,
+    settings: GpuSection,
+    idle_s: Callable[[str], float],
 ) -> Live[Gpus]:
     """Spawn the actor, before those that ask it."""
 
@@ -48,6 +55,9 @@ def start_gpus(
     def workers() -> dict[GpuWorker, str]:
         return actors.get(addresses.SCHEDULER, Scheduler).gpu_workers
 
+    def kept_gpus(idle: Mapping[str, float]) -> Iterable[tuple[str, Txn]]:
+        return actors.get(addresses.SCHEDULER, Scheduler).kept_gpus(idle)
+
     stops, has_ended = partial(local_stops, actors), partial(has_ended_unrecorded, actors, view)
 
     def has_started(attempt: str) -> bool:
@@ -59,5 +69,7 @@ def start_gpus(
     return Live(
         actors.spawn,
         addresses.GPUS,
-        lambda: Gpus(view, node, probe, cards(), stops, workers, has_ended, has_started),
+        lambda: Gpus(
+            view, node, probe, cards(), stops, workers, has_ended, has_started, idle_s, kept_gpus
+        ),
     )

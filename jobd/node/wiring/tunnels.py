@@ -56,15 +56,20 @@ def open_tunnels(
         served,
         monotonic_ms,
     )
-    spool = data / JOB_TYPES["python"].directory / "spool"
     far_ends: dict[type[Target], FarEnd] = {
-        ActorDoor: JobActors(lambda attempt: spool / directory_name(attempt)).connect,
+        ActorDoor: job_actors(data).connect,
         Port: ports.connect,
         ServerPort: servers.connect,
         Shell: shells.connect,
     }
     crossings = Crossings(host, view, peers, network_id(), lambda: from_this_machine(bound["http"]))
     return Tunnels(view, peers, crossings, far_ends, wait_revision)
+
+
+def job_actors(data: Path) -> JobActors:
+    """Return what reaches the actors that are jobs of this node."""
+    spool = data / JOB_TYPES["python"].directory / "spool"
+    return JobActors(lambda attempt: spool / directory_name(attempt))
 
 
 def job_ports(actors: PinnedActors, view: View) -> JobPorts:

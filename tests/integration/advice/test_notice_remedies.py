@@ -43,6 +43,8 @@ FOLLOWED_ELSEWHERE = {
     "test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warning",
     "moved_tag": "integration/containers/test_image_tags.py::"
     "test_a_digest_keeps_the_code_of_a_queued_job",
+    "idle_actor": "integration/remote/test_job_life.py::"
+    "test_an_idle_actor_says_once_that_other_work_waits_for_its_gpu",
     "node_too_old": "environments/upgrade/test_skipping.py::"
     "test_the_printed_steps_lead_to_this_release",
     "not_kept_for_resume": "integration/containers/test_builds.py::"

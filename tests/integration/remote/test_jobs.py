@@ -3,10 +3,6 @@
 import asyncio
 import os
 import socket
-import subprocess
-import sys
-import textwrap
-import time
 
 import numpy as np
 import pytest
@@ -14,10 +10,10 @@ import pytest
 import actors
 from actors.errors import Forbidden, InvalidInput
 from actors.user import process
-from actors.user.keeping.job_place import job_at
 from jobd.client import Client
 from jobd.functions.call import Call
 from tests.integration.node_process import running, until
+from tests.integration.remote.workers import job_of, make_worker, run
 from tests.support.nvml.machine import RTX_4090, Machine
 from tests.support.parts import need
 
@@ -36,53 +32,6 @@ def _chosen(node, monkeypatch):
     monkeypatch.setenv("JOBD_DATA", str(node.data))
     yield
     process.end()
-
-
-def make_worker(**options):
-    @actors.remote(**{"num_cpus": 0.01} | options)
-    class Worker:
-        def __init__(self, start=0, reports=None):
-            self.total = start + 0
-            if reports is not None:
-                reports.add.remote(100).get()
-
-        def add(self, amount=1):
-            self.total += amount
-            return self.total
-
-        @actors.method(scope="read")
-        def variable(self, name):
-            return os.environ.get(name)
-
-        def add_to(self, other):
-            return other.add.remote(self.total).get()
-
-        def count(self, end):
-            yield from range(end)
-
-        def exit(self):
-            os._exit(1)
-
-        def block(self):
-            time.sleep(600)
-
-    return Worker
-
-
-def job_of(node, handle):
-    return node.job(job_at(handle._address))
-
-
-def run(folder, program, **variables):
-    (folder / "main.py").write_text(textwrap.dedent(program))
-    return subprocess.run(
-        [sys.executable, "main.py"],
-        cwd=folder,
-        env=os.environ | variables,
-        capture_output=True,
-        text=True,
-        timeout=120,
-    )
 
 
 def test_an_actor_holds_its_gpu_until_it_is_killed(node):

@@ -147,7 +147,7 @@ UNFINISHED = {
 OF_STEPS = {"mismatched_types": "inputs.n > 1", "missing_value": "inputs.n == 1"}
 OPTIONAL_N = {"properties": {"n": {}}}
 OF_WHOLE_FAN_OUT = ("fresh_start", "unmatched_artifacts", "unused_gpu")
-OWN_TESTS = ("empty_output", "failed_download", "malformed_date", "missed_event")
+OWN_TESTS = ("empty_output", "failed_download", "idle_actor", "malformed_date", "missed_event")
 
 
 def cases(rows, kinds):

@@ -364,6 +364,10 @@ def _ending(exit_: ExitRecord, spec: JobSpec, filed: FiledOutput | None) -> Endi
         return replace(failed, outcome="preempted", reason=SUSPENDED, exit_code=None, awaits=number)
     if reason == "input" and (call := spec.app_call) and call.first_version != call.version:
         return replace(failed, detail=misfit(call, call.version, failed.detail, of_arguments=True))
+    if _is_success(exit_) and spec.is_actor:
+        if exit_.output:  # its host has ended it, because its owner had vanished
+            return replace(failed, outcome="succeeded", detail="its owner has vanished")
+        return replace(failed, detail="its process exited with code 0")
     if _is_success(exit_) and (why := unfinished_work(spec, exit_.unfinished)):
         return replace(failed, reason=UNFINISHED_WORK, detail=why)
     if _is_success(exit_):

@@ -143,7 +143,7 @@ def slot_action(
             return Leave()
         kill = eviction(gives_way) if gives_way else ISOLATED
     elif drain_ends(view, node, now_ms) and not (pool and heir(view, pool)):
-        is_asked = asks_to_requeue(view, node)
+        is_asked = asks_to_requeue(view, node) and not work.spec.is_actor
         kill = DRAINED if is_asked else eviction(Interruption("drain"))
     elif gives_way:
         kill = eviction(gives_way)

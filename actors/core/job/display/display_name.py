@@ -23,5 +23,5 @@ def named(view: View, job_id: str) -> str:
     job, spec = view.get(keys.job(job_id)), view.get(keys.spec(job_id))
     if job is None or spec is None:
         return f"job {job_id}"
-    noun = "job" if spec.record.server is None else "the server"
+    noun = "the server" if spec.record.server else "the actor" if spec.record.is_actor else "job"
     return f"{noun} {display_name(job.record, spec.record)}"

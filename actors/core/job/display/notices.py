@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from actors.core.job.caching.cache import lookup_of
+from actors.core.job.display.idle_actor import idle_actor_notice
 from actors.core.job.display.started_over import started_over_notice
 from actors.core.job.display.unused_gpu import unused_gpu_notice
 from actors.core.job.files.checkpoint_wait import checkpoint_notices
@@ -78,6 +79,7 @@ def _of_job(view: View, job_id: str, job: Job, *, reads_tasks: bool) -> Iterator
     recorded = (
         output_notice(view, job_id, job) if is_single_and_over else None,
         unused_gpu_notice(view, job_id, job),
+        idle_actor_notice(view, job_id, job),
         *checkpoint_notices(view, job_id, job),
         copy_notice(view, job_id, job),
         _image_notice(job),

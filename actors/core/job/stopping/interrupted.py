@@ -2,7 +2,8 @@
 
 Rules:
 - JobD starts a job a second time only if `may_start_again` says so, or if the user asks for it with
-  a drain in mode `requeue`. An attempt that is known not to have started doesn't count.
+  a drain in mode `requeue`. An attempt that is known not to have started doesn't count. That drain
+  is no reason to restart an actor, whose callers would get a new instance without knowing it.
 - `launch.py` asks about an attempt that was killed, so that a last attempt keeps its files like any
   failure. `finish.py` asks about an attempt that was lost.
 - Any other job fails. Its reason is `node_lost` after a loss, and otherwise `interrupted`.
@@ -18,6 +19,7 @@ from actors.core.job.work import Work, brief
 from actors.core.store.view import View
 from actors.model import keys
 from actors.model.job import Job, Summary, Task
+from actors.model.labels import is_owned_actor
 from actors.model.spec import JobSpec
 
 INTERRUPTED: Final = "interrupted"
@@ -53,6 +55,8 @@ def interrupted_detail(view: View, work: Work, last: Summary) -> str:
     if last.outcome != "lost":
         why = INTERRUPTIONS[last.cause]
         how = why if last.cause in _SELF_EVIDENT else f"{why} {how}"
+    if is_owned_actor(work.spec.labels):
+        return brief(f"interrupted {how}; only `max_restarts` lets an actor start again")
     return brief(f"interrupted {how}; to run it again, use `jobctl retry {_repeated(view, work)}`")
 
 

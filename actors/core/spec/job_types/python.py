@@ -6,6 +6,7 @@ from typing import Final
 
 import msgspec
 
+from actors.core.python.function_name import REMOTE_MODULE
 from actors.core.python.preload import PRELOAD, trusted_packages
 from actors.core.python.variables import AROUND, CONVERT, METHODS, RETRY_FOR, SETUP
 from actors.core.spec.job_types.command import COMMAND, launch_process, take_process_keys
@@ -144,6 +145,8 @@ def _summary(spec: JobSpec, keys: PythonKeys) -> str:
         return f"{call.app}/{call.function}" + (
             f" (version {call.version})" if call.version else ""
         )
+    if keys.module == REMOTE_MODULE:
+        return f"{'actor' if spec.is_actor else 'remote function'} {spec.name}"
     if keys.function is not None:
         return f"{keys.module}:{keys.function}"
     return " ".join((spec.backend.get("module") or keys.code or "", *keys.args))
