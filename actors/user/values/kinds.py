@@ -82,12 +82,12 @@ def parts_of(value: Any) -> tuple[Any, ...]:
 
 
 def _standard_parts(value: Any) -> tuple[Any, ...]:
-    cls = type(value)
-    if _MAPPINGS.get(cls.__name__) is cls:
-        return cls.__name__, dict(value)
+    if _MAPPINGS.get(name := type(value).__name__) is type(value):
+        return name, dict(value)
     match value:
         case collections.defaultdict(default_factory=made) if made in _FACTORIES.values():
             return "defaultdict", getattr(made, "__name__", ""), dict(value)
+        case collections.deque():
             return "deque", list(value), value.maxlen
         case range():
             return "range", value.start, value.stop, value.step
@@ -105,7 +105,7 @@ def _standard_parts(value: Any) -> tuple[Any, ...]:
             return "", str.__str__(value)
     if base := next((each for each in _BASES if isinstance(value, each)), None):
         return "", base(value)
-    raise TypeError(f"it has the type {cls.__name__}; {_conversion(value)}")
+    raise TypeError(f"it has the type {name}; {_conversion(value)}")
 
 
 def _conversion(value: Any) -> str:
