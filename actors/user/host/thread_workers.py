@@ -15,6 +15,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, cast
 
+from actors.core.python.stop import Stopped
 from actors.errors import ActorUnavailable
 from actors.runtime.engine.letter import Letter
 from actors.runtime.engine.outlet import Outlet
@@ -98,6 +99,8 @@ class ThreadWorkers(Workers):
     def _make(self) -> None:
         try:
             self._instance.build()
+        except Stopped:
+            raise  # its job is being cancelled
         except BaseException as error:
             self._to_loop(partial(self._tell, self._employer.not_made, error))
             return
@@ -108,6 +111,8 @@ class ThreadWorkers(Workers):
         while (letter := self._next(number)) is not None:
             try:
                 self._run(letter)
+            except Stopped:
+                raise
             except BaseException as error:
                 self._to_loop(partial(self._tell, self._employer.crashed, error))
                 return
