@@ -1,7 +1,8 @@
 """The far end of a port: connect to an attempt's own listener, and never to any other.
 
 The node and other programs listen on loopback too. A port counts as the job's only if one of its
-processes holds the socket, or if its running container publishes the port.
+processes holds the socket, or if its running container publishes the port. A program that a job
+starts through a service, such as `docker run` in a command, isn't one of its processes.
 
 The job supervisor reports a container's ports. Docker and Podman choose free ports themselves, and
 the supervisor chooses them for containerd.
