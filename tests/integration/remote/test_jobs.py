@@ -213,7 +213,7 @@ def test_get_wait_and_await_take_the_call_of_any_job(node):
 def test_an_actor_that_stays_queued_says_why(caplog, monkeypatch):
     monkeypatch.setattr("jobd.functions.actor_cluster._QUIET_S", 0.1)
     queued = make_worker(placement={"node": "absent"}).remote().add.remote()
-    until(lambda: "[actor_waits]" in caplog.text)
+    assert until(lambda: "[actor_waits]" in caplog.text)
     assert "Worker hasn't started" in caplog.text and not queued.done
 
 

@@ -9,9 +9,11 @@ from actors.core.gpu.cards import Cards
 from actors.core.gpu.measurement import CudaProblem, Measured, Process, Reading, Unmeasured
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.supervisor.attempt_mark import mark_of
+from actors.execution.agent import ClaimsAllowed
 from actors.execution.gpus import Gpus
 from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuRequest, GpuWorker
+from actors.model.labels import ACTOR
 from jobd.api.jobs.log_notices import notices_during
 from jobd.api.view_builders.jobs import job_view
 from tests.unit.jobs.given import NODE
@@ -22,9 +24,12 @@ SHORT, LONG = 3, 6
 
 class Pc:
     def __init__(self, processes=(), **spec):
-        self.workers = {}
+        self.workers, self.idle_s = {}, 0
         self.node, self.has_started = GpuNode(card(0, 8)), True
         self.state = self.node.given.state
+        self.node.host.tell(
+            addresses.SCHEDULER, ClaimsAllowed("python", self.node.given.session, "s1")
+        )
         self.node.host.spawn(self._gpus, addresses.GPUS)
         self.measure(1, processes)
         self.job = self.node.submit(gpu=GpuRequest(), **spec)
@@ -40,6 +45,7 @@ class Pc:
             has_started=lambda _: self.has_started,
             workers=lambda: self.workers,
             local_stops=LocalStops,
+            idle_s=lambda _: self.idle_s,
         )
 
     def measure(self, times, processes=(), used_bytes=GIB, **more):
@@ -82,6 +88,14 @@ def test_a_job_gets_the_warning_when_it_ends(seconds):
     pc.measure(seconds, (Process(9, "Xorg", 1000),))
     assert pc.warning() is None
     assert ("held a GPU, but never used it" in str(pc.last_warning())) == (seconds == SHORT)
+
+
+@pytest.mark.parametrize("idle_s", [0, 1])
+def test_only_the_busy_time_of_an_actor_counts(idle_s):
+    pc = Pc(type="python", labels={ACTOR: "-"})
+    pc.idle_s = idle_s
+    pc.measure(LONG)
+    assert bool(pc.warning()) != bool(idle_s)
 
 
 def test_a_running_job_has_the_warning_until_it_uses_its_gpu():
