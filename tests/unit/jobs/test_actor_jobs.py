@@ -66,7 +66,9 @@ def test_an_episode_has_one_alert_and_lasts_while_work_waits(pc):
     assert pc.look(limits.GPU_UNUSED_S - 1) == ([], 0)
     (text,), shown = pc.look()
     assert shown and "job train" in text and "has waited over 10m" in text
+    revision = pc.given.state.revision
     assert pc.look(0) == pc.look() == ([text], 1)
+    assert pc.given.state.revision == revision
     pc.cancel(first)
     pc.settle()
     (text,), shown = pc.look()
@@ -80,6 +82,16 @@ def test_an_episode_has_one_alert_and_lasts_while_work_waits(pc):
     pc.submit(gpu=GpuRequest())
     pc.settle(WAIT_S)
     assert pc.look()[1] and len(pc.given.deliver()) == 1
+
+
+def test_a_job_that_lacks_only_a_slot_does_not_wait_for_the_actor(pc):
+    pc.hold()
+    for _ in range(SLOTS):
+        pc.submit()
+    pc.cards["GPU-1"] = card(1, 8)
+    waiting = pc.submit(gpu=GpuRequest())
+    pc.settle(WAIT_S)
+    assert (pc.pending(), pc.look()) == ({waiting}, ([], 0))
 
 
 @pytest.mark.parametrize(
