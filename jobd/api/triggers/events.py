@@ -165,7 +165,8 @@ async def events_about(call: Call[JobEventQuery, None], subject: str, opening: s
     after = _after(call.query.after)
     page = await events_of(call.gateway, after, call.query.limit, (), subject)
     first = page.events[0] if page.events else None
-    if page.gap and not after[0] and opening in ("", first and first.type):  # the gap is older
+    has_beginning = bool(first and first.type == opening) if opening else not after[0]
+    if page.gap and has_beginning:  # only a later gap counts
         rest = first and await events_of(call.gateway, first.place, 1, (), subject)
         page = page._replace(gap=bool(rest and rest.gap))
     return Reply(_page(page))

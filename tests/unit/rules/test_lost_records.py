@@ -67,6 +67,15 @@ def test_events_that_the_history_has_not_reached_are_lost(served, jobctl, client
     assert types_in(jobctl("event", "list", "--after", first, "-o", "json", code=66)) == ["b"]
 
 
+@pytest.mark.parametrize("wanted", ["c", "none"])
+def test_events_from_before_the_history_are_lost(served, jobctl, client, wanted):
+    first = client.emit("a").id
+    client.emit("b"), client.emit("c")
+    drop_events(served, are_in_history=True)
+    del served.node.past.kept[:-1]
+    jobctl("event", "list", "--type", wanted, "--after", first, "-o", "json", code=66)
+
+
 def test_only_work_that_is_older_than_the_kept_events_lacks_some(served, jobctl, client):
     old = served.api("POST", "/jobs", JOB).json["id"]
     drop_events(served)
@@ -76,10 +85,21 @@ def test_only_work_that_is_older_than_the_kept_events_lacks_some(served, jobctl,
     with pytest.raises(Incomplete):
         list(client.job_events(old))
     assert not jobctl("job", "events", new, "-o", "json", code=0).err
+    assert not jobctl("job", "events", new, "--after", "1-0", code=0).err
     assert [event.type for event in client.job_events(new)] == ["jobd:job:submitted"]
     client.pipelines.put("p", {"name": "p", "jobs": {"a": {"type": "js", "code": "1"}}})
     run = client.pipelines.trigger("p")
     assert not jobctl("runs", "events", run.run_id, "-o", "json", code=0).err
+
+
+def test_a_job_lacks_the_events_between_the_history_and_the_kept_ones(served, jobctl, client):
+    client.emit("a")
+    job = served.api("POST", "/jobs", JOB).json["id"]
+    drop_events(served, are_in_history=True)
+    assert not jobctl("job", "events", job, "-o", "json", code=0).err
+    client.cancel(job)
+    drop_events(served)
+    assert types_in(jobctl("job", "events", job, "-o", "json", code=66)) == ["jobd:job:submitted"]
 
 
 @pytest.fixture
