@@ -140,8 +140,7 @@ class ActorCluster:
         if job.state == "cancelled":
             why = job.detail or "cancelled"
             return _died(f"{title} was {'killed' if why == 'killed' else f'stopped: {why}'}", why)
-        why = "its process exited with code 0" if job.reason == "output_schema" else job.detail
-        why = why or job.sentence.removeprefix("failed: ")
+        why = job.detail or job.sentence.removeprefix("failed: ")
         traceback = traceback_of(self._client, job) if job.exit_code else ""
         return _died(f"{title} has ended: {why}", traceback or why)
 

@@ -139,9 +139,12 @@ class JobPlace:
         elif not begun.startswith(KNOWN):
             self._interrupt("it was restarted, or this process was away for too long")
             return
+        elif self._instance:
+            self._keeper.arrived(self._instance)
         try:
             await line.session.carry(pipe, begun[1:])
         finally:
+            self._keeper.hold()
             self._reached_s = time.monotonic()
 
     def _arrive(self, process: str) -> None:

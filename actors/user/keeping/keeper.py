@@ -210,6 +210,10 @@ class Keeper(LoopActor):
         self._carry = self._loop.deliver if route is None else route.carry
         self._send_waiting()
 
+    def hold(self) -> None:
+        """Send no further call until `arrived`, because the instance may be gone."""
+        self._room = 0
+
     def interrupted(self, why: str) -> None:
         """Wait for another instance, because this one is gone."""
         retries = self.description.max_task_retries

@@ -7,10 +7,14 @@ import sys
 import pytest
 
 from tests.docs.pages import ROOT
-from tests.environments.recipes.test_project import reader
+from tests.environments.recipes.bare_node import reader_without_packages
 
 pytestmark = pytest.mark.timeout(2400)
-__all__ = ["reader"]
+
+
+@pytest.fixture
+def reader(tmp_path):
+    yield from reader_without_packages(tmp_path)
 
 
 def test_the_example_of_the_guide_returns_an_array_at_the_prompt(reader, monkeypatch):

@@ -5,17 +5,13 @@ The node's index settings supply this machine's build of PyTorch, if pip has a f
 
 from __future__ import annotations
 
-import os
 import re
 
 import pytest
-import yaml
 
-from tests.environments.recipes.reader import Reader, example
+from tests.environments.recipes.bare_node import reader_without_packages
+from tests.environments.recipes.reader import example
 from tests.environments.recipes.training import TORCH
-from tests.integration.gpu.downloads import REACH
-from tests.integration.node_process import NodeProcess, until
-from tests.support.nvml.machine import RTX_4090, Machine
 
 pytestmark = pytest.mark.timeout(2400)
 
@@ -24,21 +20,7 @@ FINE_TUNE = "docs/recipes/fine-tune.md"
 
 @pytest.fixture
 def reader(tmp_path):
-    (machine := Machine(tmp_path)).set(RTX_4090)
-    settings = REACH | {"HF_HUB_DISABLE_TELEMETRY": "1"}
-    settings |= {"UV_FIND_LINKS": links} if (links := os.environ.get("PIP_FIND_LINKS")) else {}
-    inherited = [f"{name}={value}" for name, value in settings.items()]
-    (config := tmp_path / "node.yaml").write_text(
-        yaml.dump({"execution": {"inherit_env": inherited}})
-    )
-    node = NodeProcess(tmp_path / "data", f"--config={config}")
-    node.environment = machine.environment | {"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)}
-    try:
-        node.start()
-        until(lambda: node.call("GET", "/gpus")["items"])
-        yield Reader(node, tmp_path / "laptop")
-    finally:
-        node.end()
+    yield from reader_without_packages(tmp_path)
 
 
 def epochs(log):

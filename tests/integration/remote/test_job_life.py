@@ -46,12 +46,6 @@ def started(**options):
     return worker
 
 
-def add_after_break(worker):
-    """A call that is sent before its caller has noticed the break is lost with the instance."""
-    worker.add.remote(0).failure()
-    return worker.add.remote().get(timeout=60)
-
-
 def problems(node, job_id):
     return [each for each in node.call("GET", "/attention")["items"] if each["id"] == job_id]
 
@@ -108,9 +102,9 @@ def test_a_drain_restarts_only_the_actors_that_allow_it(node, jobctl):
     finally:
         jobctl("node", "uncordon", name)
     with pytest.raises(actors.ActorDied, match="interrupted") as died:
-        add_after_break(once)
+        once.add.remote().get(timeout=60)
     assert "jobctl retry" not in died.value.message
-    assert add_after_break(again) == 1
+    assert again.add.remote().get(timeout=60) == 1
 
 
 def test_a_detached_actor_returns_after_a_pause_and_a_retry(node, jobctl):
@@ -120,7 +114,7 @@ def test_a_detached_actor_returns_after_a_pause_and_a_retry(node, jobctl):
         until(lambda: job_of(node, worker)["state"] != "running")
     finally:
         jobctl("gpu", "resume")
-    assert add_after_break(worker) == 1
+    assert worker.add.remote().get(timeout=60) == 1
     actors.kill(worker)
     jobctl("retry", job_at(worker._address))
     worker = actors.get_actor("kept")
