@@ -27,9 +27,9 @@ class Cluster(Protocol):
         """Return the id of an actor's job, and its description if the actor existed already."""
 
     def find_actor(self, namespace: str, name: str) -> tuple[str, Description] | None:
-        """Return the job of a named actor, if there is one."""
+        """Return the job of a named actor, if any. A reader's description has no methods."""
 
-    async def running_actor(self, job_id: str, on_wait: Callable[[], None]) -> Description:
+    async def running_actor(self, job_id: str, on_wait: Callable[[], None]) -> None:
         """Wait until an actor's job runs, after `on_wait`. Raises ActorDied if it has ended."""
 
     def tunnel(self, job_id: str) -> AbstractAsyncContextManager[Pipe]:

@@ -22,6 +22,7 @@ from typing import Any, ClassVar, Final
 
 import msgspec
 
+from actors.core.python.inlined import inlined
 from actors.errors import Conflict
 from actors.runtime.link.handshake import Token
 from actors.runtime.messages.address import SCHEME, node_of
@@ -36,14 +37,14 @@ from actors.user.keeping.job_place import address_of
 from actors.user.keeping.jobs import Jobs
 from actors.user.keeping.keepers import Keepers
 from actors.user.loop import ActorLoop, new_address
-from actors.user.messages import HUB
+from actors.user.messages import ARRIVAL, HUB, Describe
 from actors.user.options import Options
-from actors.user.ref import Ref, refuse_on_the_loop, wait_for_some
+from actors.user.ref import Ref, awaited, refuse_on_the_loop
 from actors.user.sharing.connection import Connection
 from actors.user.sharing.names import Key, Names, NameTaken
 from actors.user.unread import log_unread
 from actors.user.values.packed import Packed
-from actors.user.values.packing import resolved
+from actors.user.values.packing import pack_arguments
 
 EXIT_S: Final = 1.5
 _ADDRESS: Final = re.compile(rf"{SCHEME}[\w.-]{{1,63}}/actor/\d{{1,20}}", re.ASCII)
@@ -141,7 +142,7 @@ class Process:
         creator: str = "",
     ) -> ActorHandle:
         """Create an actor that this process owns. With a `creator`, it ends with that child."""
-        if options.is_job:
+        if options.is_job and inlined.cluster is None:
             handle, is_own = self._submit(description, options, blueprint)
         else:
             new = ActorHandle(self.calls, address or new_address(self.id), description)
@@ -163,9 +164,8 @@ class Process:
         refuse_on_the_loop("creating an actor that is a job")
         if known := self.names.taken(options):
             return known, False
-        wait_for_some(blueprint.refs, len(blueprint.refs), None)
         cluster, owner = self.jobs.cluster, "" if options.is_detached else self.id
-        job_id, existing = cluster.submit_actor(description, options, resolved(blueprint), owner)
+        job_id, existing = cluster.submit_actor(description, options, awaited(blueprint), owner)
         if existing is not None:
             return ActorHandle(self.calls, address_of(job_id), existing), False
         if owner:
@@ -184,8 +184,13 @@ class Process:
         refuse_on_the_loop("finding an actor")
         if self.owner is not None:
             return self.owner.find(*key)
-        found = self.jobs.cluster.find_actor(*key)
-        return found and ActorHandle(self.calls, address_of(found[0]), found[1])
+        if inlined.cluster is not None or not (found := self.jobs.cluster.find_actor(*key)):
+            return None
+        address, description = address_of(found[0]), found[1]
+        if not description.methods:  # only the actor itself can tell
+            self.calls.call(address, ARRIVAL, pack_arguments((), {}, ""), None).get()
+            description = self.calls.ask(address, Describe()).get()
+        return ActorHandle(self.calls, address, description)
 
     def received_handle(self, address: str, described: bytes) -> ActorHandle:
         """Return a handle that another process has sent. Raises ValueError or a msgspec error."""

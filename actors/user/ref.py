@@ -255,6 +255,12 @@ def wait_for_some(refs: Sequence[Ref[Any]], needed: int, timeout_s: float | None
             ref.remove_done_callback(note)
 
 
+def awaited(packed: Packed) -> Packed:
+    """Wait for the refs in a value, and return it with their outcomes inside."""
+    wait_for_some(packed.refs, len(packed.refs), None)
+    return resolved(packed)
+
+
 def refuse_on_the_loop(what: str) -> None:
     """Raise RuntimeError in the actor loop's own thread, which must never block."""
     if get_ident() == Ref.loop_thread:

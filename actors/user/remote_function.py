@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Generic, TypeVar, cast
 
+from actors.core.python.inlined import inlined
 from actors.core.python.loading import loading
 from actors.user.blueprint import Definition, packed_blueprint
 from actors.user.options import function_keys
 from actors.user.process import process
-from actors.user.ref import Ref
-from actors.user.values.packing import pack_arguments
+from actors.user.ref import Ref, awaited
+from actors.user.task_error import task_error
+from actors.user.values.packed import Packed
+from actors.user.values.packing import pack, pack_arguments, unpack_arguments
 
 T = TypeVar("T")
 
@@ -49,7 +54,10 @@ class RemoteFunction(Generic[T]):
         self._signature.bind(*args, **kwargs)
         arguments = pack_arguments(args, kwargs, self.__name__)
         blueprint = packed_blueprint(Definition.of(self.wrapped), arguments)
-        ref = process().call_function(self.__name__, self._keys, blueprint)
+        if inlined.cluster is None:
+            ref = process().call_function(self.__name__, self._keys, blueprint)
+        else:
+            ref = Ref[Any].of_call(partial(_call_here, self.wrapped, arguments))
         return ref if self._num_returns == 1 else cast("Ref[T]", ref._split(self._num_returns))
 
     def __call__(self, *args: Any, **kwargs: Any) -> T:
@@ -58,3 +66,18 @@ class RemoteFunction(Generic[T]):
 
     def __repr__(self) -> str:
         return f"<remote function {self.__name__}>"
+
+
+def call_with(function: Callable[..., Any], arguments: Packed) -> Packed:
+    """Call a remote function in this thread, and return its result without pending refs."""
+    args, kwargs = unpack_arguments(arguments)
+    value = function(*args, **kwargs)
+    value = asyncio.run(value) if inspect.iscoroutine(value) else value
+    return awaited(pack(value, f"the result of {function.__name__}"))
+
+
+def _call_here(function: Callable[..., Any], arguments: Packed) -> Packed:
+    try:
+        return call_with(function, awaited(arguments))
+    except Exception as error:
+        raise task_error(error, function.__name__) from None

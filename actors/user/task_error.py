@@ -10,6 +10,7 @@ from __future__ import annotations
 import traceback
 from typing import Final
 
+from actors.core.python.own_secrets import own_secrets
 from actors.errors import JobdError, TaskError
 from actors.user.values.classes import loaded_class, name_of
 
@@ -36,18 +37,28 @@ def task_error(error: BaseException, where: str) -> TaskError:
         failed = TaskError(f"{error.message}, called by {where}")
         failed.exception, failed.attributes = error.exception, error.attributes
     else:
-        failed = TaskError(f"{cls.__name__}: {error} (in {where})")
+        failed = TaskError(_masked(f"{cls.__name__}: {error} (in {where})"))
         failed.exception = name_of(cls)
         if isinstance(error, JobdError):
             failed.attributes = {name: getattr(error, name) for name in error.details}
     plain = all(map(_is_plain, error.args))
-    failed.values = error.args if plain else (str(error),)
+    values = error.args if plain else (str(error),)
+    failed.values = tuple(_masked(each) if isinstance(each, str) else each for each in values)
     frames = error.__traceback__
     while frames and frames.tb_frame.f_globals.get("__name__", "").startswith("actors.user."):
         frames = frames.tb_next
     text = "".join(traceback.format_exception(cls, error, frames))
-    failed.remote_traceback = text[-_TRACEBACK_CHARACTERS:]
+    failed.remote_traceback = _masked(text)[-_TRACEBACK_CHARACTERS:]
     return failed
+
+
+def _masked(text: str) -> str:
+    """A caller would put the text in its own log, whose node doesn't know this job's secrets."""
+    if not own_secrets:
+        return text
+    from actors.core.security.secret_forms import masked
+
+    return masked(text, own_secrets)
 
 
 def _is_plain(value: object) -> bool:

@@ -15,9 +15,9 @@ from actors.user.keeping.jobs import JobRef
 from actors.user.messages import CancelCall, Kill
 from actors.user.options import NAMESPACE
 from actors.user.process import process
-from actors.user.ref import Ref, wait_for_all, wait_for_some
+from actors.user.ref import Ref, awaited, wait_for_all, wait_for_some
 from actors.user.values.packed import Packed, StoredBlob, data_of, read_only
-from actors.user.values.packing import pack, resolved
+from actors.user.values.packing import pack
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Awaitable[Any])  # a ref, or a job's call
@@ -78,9 +78,7 @@ def put(value: T) -> Ref[T]:
 
     Raises TypeError or TooLarge for a value that can't be sent.
     """
-    packed = pack(value, "the value")
-    wait_for_some(packed.refs, len(packed.refs), None)
-    packed = resolved(packed)
+    packed = awaited(pack(value, "the value"))
     ref: Ref[T] = Ref("a value", 0)
     blobs = tuple(StoredBlob(read_only(data_of(blob))) for blob in packed.blobs)
     ref.settle(Packed(packed.body, blobs), None)

@@ -35,7 +35,7 @@ class ActorVocabulary(Vocabulary):
         self._is_shared = is_shared
         self.expose(Call, "read")  # each method has its own scope
         self.expose(CancelCall, "run")
-        self.expose(Describe, "read")
+        self.expose(Describe, "read" if is_shared else "")  # a private link has admitted it
         self.expose(Forget, "read")
         self.expose(Kill, "run")
 

@@ -113,7 +113,7 @@ class ActorCluster:
                 return None
             return oldest.id, _description_of(self._client.get_job(oldest.id))
 
-    async def running_actor(self, job_id: str, on_wait: Callable[[], None]) -> Description:
+    async def running_actor(self, job_id: str, on_wait: Callable[[], None]) -> None:
         """Wait until an actor's job runs, after `on_wait`. Raises ActorDied if it has ended."""
         client = async_client(self._client, asyncio.get_running_loop())
         try:
@@ -131,7 +131,6 @@ class ActorCluster:
                 job = await client.run(wait_for(job_id, "running", None))
         if job.state in TERMINAL:
             raise await requests.run(self._death_of, job)
-        return _description_of(job)
 
     def _death_of(self, job: JobDetail) -> ActorDied:
         title = f"{_description_of(job).title} (job {job.id})"
@@ -196,7 +195,7 @@ def _description_of(job: JobDetail) -> Description:
     try:
         return msgspec.convert(job.spec["input"]["description"], Description)
     except (LookupError, TypeError, msgspec.ValidationError):
-        raise _died(f"job {job.id} is no actor, or your token can't see its spec", "") from None
+        return Description(job.name, {})  # its spec is withheld from readers
 
 
 def _died(message: str, reason: str) -> ActorDied:

@@ -31,6 +31,7 @@ from jobd.system.user_folders import state_folder
 
 _PROGRAM: Final = "<stdin>"
 _END_OF_INPUT: Final = "Ctrl-Z and Enter" if sys.platform == "win32" else "Ctrl-D"
+_PASTE_S: Final = 0.02  # within which the next line of pasted text arrives
 _HISTORY_LINES: Final = 5_000
 
 
@@ -77,6 +78,20 @@ class _Prompt(code.InteractiveConsole):
         self.compile.compiler.flags |= ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
         self._runner = runner
         self._inputs = 0
+        self._blank_lines = 0  # of pasted text, which may be inside a block or after it
+
+    def push(self, line: str, *more: Any, **named: Any) -> bool:
+        """Take a line, and return whether more are needed. Only a typed blank line ends a block."""
+        if self.buffer and not line.strip() and _has_more_input():
+            self._blank_lines += 1
+            return True
+        blank_lines, self._blank_lines = self._blank_lines, 0
+        if self.buffer and line[:1].isspace() and line.strip():
+            self.buffer += [""] * blank_lines
+        else:
+            for _ in range(blank_lines):
+                super().push("")
+        return super().push(line, *more, **named)
 
     def runsource(self, source: str, filename: str = "", symbol: str = "single") -> bool:
         """Run an input if it is complete, and return whether it needs more lines."""
@@ -120,6 +135,14 @@ def _run_program(names: dict[str, Any], runner: asyncio.Runner) -> int:
         sys.excepthook(type(error), error.with_traceback(traceback), traceback)
         return 1
     return 0
+
+
+def _has_more_input() -> bool:
+    if sys.platform == "win32":
+        import msvcrt
+
+        return msvcrt.kbhit()
+    return bool(select.select([sys.stdin], [], [], _PASTE_S)[0])
 
 
 def _is_unread() -> bool:

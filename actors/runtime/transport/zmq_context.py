@@ -12,6 +12,7 @@ import _thread
 import atexit
 import os
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
@@ -24,8 +25,8 @@ _ending: Final[set[_thread.LockType]] = set()  # each is held until a context ha
 class ZmqContext(zmq.Context[zmq.Socket[bytes]]):
     """Sockets for one owner. `term` it, or forget it: then it ends by itself, behind them."""
 
-    def __del__(self) -> None:
-        if self.closed or sys.is_finalizing():
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if is_finalizing() or self.closed:  # by then, this module's globals may be None
             return
         # Without a thread for it, it stays: that costs a few descriptors, and holds nobody up.
         with suppress(RuntimeError):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import sys
 import threading
 from functools import partial
@@ -34,9 +35,15 @@ def main() -> NoReturn:
 
 
 def _exit_with(lifeline: int) -> None:
+    if sys.platform == "linux":  # the kernel needs no GIL, which a method may hold for long
+        import fcntl
+
+        fcntl.fcntl(lifeline, fcntl.F_SETOWN, -os.getpgrp())
+        fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)
+        fcntl.fcntl(lifeline, fcntl.F_SETFL, os.O_ASYNC)
     os.read(lifeline, 1)
     if sys.platform != "win32":
-        os.killpg(0, 9)  # with the processes that the actor has started
+        os.killpg(0, signal.SIGKILL)  # with the processes that the actor has started
     os._exit(0)
 
 

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any
 
-from actors.user.blueprint import Definition, Description, unpacked_blueprint
+from actors.user.blueprint import Description, unpacked_blueprint
 from actors.user.values.packed import Packed
 from actors.user.values.packing import unpack_arguments
-
-_KEPT_DEFINITIONS: Final = 64
-_loaded: Final[dict[object, Any]] = {}  # thousands of async actors may share a class
 
 
 class Instance:
@@ -26,7 +23,7 @@ class Instance:
         """Load the class and construct the object. Raises what the user's code raises."""
         definition, arguments = unpacked_blueprint(self._blueprint)
         del self._blueprint
-        cls = loaded(definition)
+        cls = definition.load()  # anew, or its instances would share its globals
         args, kwargs = unpack_arguments(arguments)
         self._object = cls(*args, **kwargs)
 
@@ -34,16 +31,3 @@ class Instance:
         """Call a method, and return what it returns. Raises what it raises."""
         args, kwargs = unpack_arguments(arguments)
         return getattr(self._object.__class__, method)(self._object, *args, **kwargs)
-
-
-def loaded(definition: Definition) -> Any:
-    """Return a class or a function, which is loaded once for the same code and small globals."""
-    values = definition.values
-    if any(each.blobs or each.refs for each in values.values()):
-        return definition.load()
-    key = definition.code, *((name, each.body) for name, each in values.items())
-    if key not in _loaded:
-        if len(_loaded) >= _KEPT_DEFINITIONS:
-            del _loaded[next(iter(_loaded))]
-        _loaded[key] = definition.load()
-    return _loaded[key]

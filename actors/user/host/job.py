@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import os
 import sys
 import time
@@ -22,17 +21,15 @@ from actors.runtime.engine.future import LoopFuture
 from actors.runtime.engine.letter import Letter
 from actors.runtime.messages.address import at_node
 from actors.user.blueprint import Description, unpacked_blueprint
-from actors.user.host.instance import loaded
 from actors.user.host.main_thread import lend_main_thread, on_main_thread
 from actors.user.host.porter import Porter
 from actors.user.host.user_actor import UserActor
 from actors.user.loop import ActorLoop
 from actors.user.messages import JOB_ACTOR
 from actors.user.process import Process, process
-from actors.user.ref import wait_for_some
+from actors.user.remote_function import call_with
 from actors.user.task_error import CLASS_NOTE, task_error
 from actors.user.values.packed import Packed
-from actors.user.values.packing import pack, resolved, unpack_arguments
 
 _LOOK_S: Final = 1.0
 
@@ -142,14 +139,9 @@ def _exit(why: str, code: int) -> None:
 def call(blueprint: list[bytes]) -> list[bytes]:
     """Call a remote function, and return its packed result."""
     definition, arguments = unpacked_blueprint(Packed.of_list(blueprint))
-    function = loaded(definition)
+    function = definition.load()
     try:
-        args, kwargs = unpack_arguments(arguments)
-        value = function(*args, **kwargs)
-        value = asyncio.run(value) if inspect.iscoroutine(value) else value
-        result = pack(value, f"the result of {function.__name__}")
+        return call_with(function, arguments).as_list()
     except Exception as error:
         error.add_note(CLASS_NOTE + task_error(error, "").exception)
         raise
-    wait_for_some(result.refs, len(result.refs), None)
-    return resolved(result).as_list()

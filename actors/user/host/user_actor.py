@@ -23,7 +23,7 @@ from actors.user.host.instance import Instance
 from actors.user.host.loop_workers import LoopWorkers
 from actors.user.host.thread_workers import ThreadWorkers
 from actors.user.loop import ActorLoop
-from actors.user.messages import ARRIVAL, Call, CancelCall, Forget, Kill
+from actors.user.messages import ARRIVAL, Call, CancelCall, Describe, Forget, Kill
 from actors.user.task_error import task_error
 from actors.user.values.packed import Packed, read_only
 
@@ -97,6 +97,10 @@ class UserActor(LoopActor):
     def forget_caller(self, process: str) -> None:
         """Drop what a caller that is gone has stored."""
         self._stored.pop(process, None)
+
+    @handles(Describe)
+    def _describe(self, message: Describe, context: Context) -> Effects:
+        return [Reply(context.reply, self._description)]
 
     @handles(Forget)
     def _forget(self, message: Forget, context: Context) -> None:

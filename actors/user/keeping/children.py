@@ -16,6 +16,7 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Any, Final
 
 import msgspec
@@ -45,14 +46,21 @@ class Children:
         self._on_exit = on_exit
         self._by_secret: dict[str, _Child] = {}
         self._shared: _Child | None = None
+        self._surroundings: object = None  # the directory and the variables that it has got
         self._link = loop.private_link(admit=self._admit, forward=forward)
         loop.at_end.append(self._close)
 
     def __contains__(self, process: str) -> bool:
         return process in self._link.peers
 
+    def is_shared(self, child: _Child) -> bool:
+        """Return whether the next actor with `async` methods would go to a process."""
+        return child is self._shared
+
     def child_for(self, place: ChildPlace, *, is_shared: bool) -> _Child:
         """Return the process for a new instance. Raises OSError."""
+        if is_shared and (now := (Path.cwd(), os.environ.copy())) != self._surroundings:
+            self._shared, self._surroundings = None, now
         child = self._shared if is_shared else None
         if child is None:
             secret = secrets.token_hex(16)
@@ -111,6 +119,7 @@ class _Child:
             stdin.write(greeting.encode())
         status = self._process.wait()
         stdin.close()
+        self._kill_group()
         delay_s = 0 if self._is_killed else _LAST_WORDS_S
         with suppress(RuntimeError, ActorUnavailable):  # the loop has ended
             loop.post(partial(loop.call_later, delay_s, on_exit, status))
@@ -118,10 +127,14 @@ class _Child:
     def kill(self) -> None:
         """End the process, and the processes that it has started."""
         self._is_killed = True
+        if self._process.returncode is None:
+            self._kill_group()
+
+    def _kill_group(self) -> None:
         with suppress(OSError):
             if sys.platform == "win32":
                 self._process.kill()
-            elif self._process.returncode is None:
+            else:
                 os.killpg(self._process.pid, signal.SIGKILL)
 
 
@@ -208,10 +221,10 @@ class ChildPlace:
             self._keeper.interrupted(death.reason)
             self._start(self._blueprint)
 
-    def restart(self, done: Callable[[], None]) -> None:
+    def restart(self, done: ReplyTo) -> None:
         """End the instance as a crash would."""
         self.crashed(death("", "it was killed"))
-        done()
+        done.set(None)
 
     def kill(self, done: ReplyTo) -> None:
         """End the actor, and answer once its own process is gone."""
@@ -233,7 +246,7 @@ class ChildPlace:
         if child is None:
             return
         del child.places[self]
-        if not self._keeper.description.is_async:
+        if not (child.places or self._children.is_shared(child)):
             child.kill()
         elif instance and not self._loop.closing.is_set():
             self._loop.tell(instance, Kill())

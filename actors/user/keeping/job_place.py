@@ -17,14 +17,16 @@ from typing import Final
 
 from actors import limits
 from actors.errors import ActorDied, ActorUnavailable, Conflict, JobdError
+from actors.runtime.engine.letter import Letter
 from actors.runtime.link.link import Link
 from actors.runtime.messages.address import SCHEME, at_node, node_of
 from actors.runtime.messages.effects import ReplyTo
 from actors.runtime.messages.principal import Principal
+from actors.user.blueprint import Description
 from actors.user.cluster import Cluster
 from actors.user.keeping.keeper import Keeper, death
 from actors.user.loop import ActorLoop
-from actors.user.messages import JOB_ACTOR, Kill
+from actors.user.messages import JOB_ACTOR, Describe, Kill
 from actors.user.ref import Ref
 from actors.user.resumable import KNOWN, Pipe, Session
 
@@ -88,7 +90,7 @@ class JobPlace:
         self._line: _Line | None = None
         self._instance = ""
         self._reached_s = time.monotonic()
-        self._restarted: list[Callable[[], None]] = []
+        self._restarted: list[ReplyTo] = []
 
     def start(self, keeper: Keeper) -> None:
         """Begin to follow the job."""
@@ -111,7 +113,7 @@ class JobPlace:
         """Carry calls for as long as one tunnel lasts. Raises ActorDied."""
         try:
             on_wait = partial(self._interrupt, "its job is starting again")
-            self._keeper.description = await self._cluster.running_actor(self._job_id, on_wait)
+            await self._cluster.running_actor(self._job_id, on_wait)
             async with self._cluster.tunnel(self._job_id) as pipe:
                 await self._carry(pipe)
         except ActorDied:
@@ -148,8 +150,19 @@ class JobPlace:
             self._reached_s = time.monotonic()
 
     def _arrive(self, process: str) -> None:
-        self._instance = at_node(process, JOB_ACTOR)
-        self._keeper.arrived(self._instance)
+        instance, line = at_node(process, JOB_ACTOR), self._line
+        described = self._loop.ask(instance, Describe(), timeout_s=None)
+
+        def begin() -> None:
+            try:
+                description = described.get()
+            except JobdError:
+                return  # the job's state will show why
+            if line is self._line and isinstance(description, Description):
+                self._instance, self._keeper.description = instance, description
+                self._keeper.arrived(instance)
+
+        described.add_done_callback(begin)
 
     def _interrupt(self, why: str) -> None:
         if self._instance:
@@ -158,21 +171,21 @@ class JobPlace:
 
     def _hang_up(self) -> None:
         line, self._line, self._instance = self._line, None, ""
+        while self._restarted:
+            self._restarted.pop().set(None)
         if line is not None:
             line.close()
-        while self._restarted:
-            self._restarted.pop()()
 
     def crashed(self, death: ActorDied) -> None:
         """Do nothing: the job's state will show whether there is another attempt."""
 
-    def restart(self, done: Callable[[], None]) -> None:
-        """Have the instance exit, as in a crash."""
-        if self._instance:
-            self._restarted.append(done)
-            self._loop.ask(self._instance, Kill(no_restart=False))
-        else:
-            done()
+    def restart(self, done: ReplyTo) -> None:
+        """Have the instance exit, as in a crash. It answers only to refuse."""
+        if not self._instance:
+            done.set(None)
+            return
+        self._restarted.append(done)
+        self._loop.deliver(self._instance, Letter(Kill(no_restart=False), done))
 
     def kill(self, done: ReplyTo) -> None:
         """Cancel the job, and answer once it has freed its GPU."""

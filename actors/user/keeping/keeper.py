@@ -44,7 +44,7 @@ class Place(Protocol):
     def crashed(self, death: ActorDied) -> None:
         """Note that the instance has answered a call with the news of its own end."""
 
-    def restart(self, done: Callable[[], None]) -> None:
+    def restart(self, done: ReplyTo) -> None:
         """End the instance as a crash would."""
 
     def kill(self, done: ReplyTo) -> None:
@@ -189,7 +189,7 @@ class Keeper(LoopActor):
     def _kill(self, message: Kill, context: Context) -> None:
         reply: Any = context.reply
         if not message.no_restart and self.description.max_restarts:
-            self._place.restart(reply.set)
+            self._place.restart(reply)
         else:
             self._place.kill(reply)
 

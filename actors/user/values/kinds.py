@@ -12,6 +12,7 @@ import datetime
 import enum
 import importlib.util
 import io
+import sys
 from collections.abc import Callable
 from importlib import import_module
 from pathlib import Path, PurePath
@@ -35,11 +36,14 @@ _MAPPINGS: Final[dict[str, Callable[[Any], Any]]] = {
     "OrderedDict": collections.OrderedDict,
 }
 _BASES: Final[tuple[type, ...]] = (float, bytes, list, dict)  # a subclass arrives as one of these
-_FACTORIES: Final = {each.__name__: each for each in (int, float, str, list, dict, set)}
+_FACTORIES: Final = {
+    each.__name__: each for each in (bool, int, float, str, list, dict, set, collections.Counter)
+}
 # The classes whose `str` they can read again, with their modules.
 _TEXTS: Final = {
     "Decimal": "decimal",
     "Fraction": "fractions",
+    "Timedelta": "pandas",
     "UUID": "uuid",
     "complex": "builtins",
 }
@@ -72,13 +76,26 @@ def parts_of(value: Any) -> tuple[Any, ...]:
         return _parts_for_jobs(kind, value)
     if is_scalar(value):
         return "scalar", value.dtype.str, number_of(value)
+    if (package := cls.__module__.partition(".")[0]) == "numpy" and _is_numpy_scalar(value):
+        return "element", import_module("numpy").asarray(value)
     if isinstance(value, enum.Enum):
         return "enum", name_of(cls), value.name, value.value
     if (fields := _fields_of(value)) is not None:
-        return "record", name_of(cls), isinstance(value, tuple), fields
-    if _TEXTS.get(name) == cls.__module__:
+        return "record", name_of(cls), isinstance(value, tuple), fields, *_model_state(value)
+    if _TEXTS.get(name) == package:
         return "text", name, str(value)
     return _standard_parts(value)
+
+
+def _is_numpy_scalar(value: Any) -> bool:
+    return isinstance(value, sys.modules["numpy"].generic) and not isinstance(value, str | bytes)
+
+
+def _model_state(value: Any) -> tuple[Any, ...]:
+    """Return what a model of pydantic has besides its fields."""
+    if not hasattr(type(value), "model_construct"):
+        return ()
+    return value.model_fields_set, value.__pydantic_private__
 
 
 def _standard_parts(value: Any) -> tuple[Any, ...]:
@@ -93,8 +110,10 @@ def _standard_parts(value: Any) -> tuple[Any, ...]:
             return "range", value.start, value.stop, value.step
         case datetime.datetime():
             return "datetime", value.isoformat(), getattr(value.tzinfo, "key", None)
-        case datetime.date() | datetime.time():
-            return "date" if isinstance(value, datetime.date) else "time", value.isoformat()
+        case datetime.date():
+            return "date", value.isoformat()
+        case datetime.time():
+            return "time", value.isoformat(), getattr(value.tzinfo, "key", None)
         case datetime.timedelta():
             return "timedelta", value.days, value.seconds, value.microseconds
         case PurePath():
@@ -167,6 +186,11 @@ def _datetime(text: str, zone: str | None) -> datetime.datetime:
     return moment.astimezone(import_module("zoneinfo").ZoneInfo(zone)) if zone else moment
 
 
+def _time(text: str, zone: str | None) -> datetime.time:
+    time = datetime.time.fromisoformat(text)
+    return time.replace(tzinfo=import_module("zoneinfo").ZoneInfo(zone)) if zone else time
+
+
 def _handle(*parts: Any) -> Any:
     from actors.user.process import process  # which packs the arguments of calls
 
@@ -178,7 +202,7 @@ def _scalar(dtype: str, number: float) -> Any:
     return import_module("numpy").dtype(dtype).type(number) if has_numpy else number
 
 
-def _record(name: str, is_tuple: bool, fields: dict[str, Any]) -> Any:
+def _record(name: str, is_tuple: bool, fields: dict[str, Any], *model_state: Any) -> Any:
     cls: Any = loaded_class(name) or record_class(name, tuple(fields), is_tuple=is_tuple)
     if hasattr(cls, "__dataclass_fields__"):  # its `__post_init__` has run in the sender
         record = object.__new__(cls)
@@ -187,7 +211,11 @@ def _record(name: str, is_tuple: bool, fields: dict[str, Any]) -> Any:
         return record
     if issubclass(cls, msgspec.Struct) or (issubclass(cls, tuple) and hasattr(cls, "_fields")):
         return cls(**fields)
-    return cls.model_construct(**fields)
+    given, private = model_state or (None, None)
+    model = cls.model_construct(given, **fields)
+    if private:
+        model.__pydantic_private__.update(private)
+    return model
 
 
 def _member(name: str, member: str | None, value: Any) -> enum.Enum:
@@ -203,6 +231,7 @@ _READERS: Final[dict[str, Callable[..., Any]]] = {
     "datetime": _datetime,
     "defaultdict": lambda made, items: collections.defaultdict(_FACTORIES[made], items),
     "deque": collections.deque,
+    "element": lambda array: array[()],
     "enum": _member,
     "handle": _handle,
     "int": lambda digits: int(digits, 16),
@@ -212,6 +241,6 @@ _READERS: Final[dict[str, Callable[..., Any]]] = {
     "scalar": _scalar,
     "tagged": _tagged,
     "text": lambda name, text: getattr(import_module(_TEXTS[name]), name)(text),
-    "time": datetime.time.fromisoformat,
+    "time": _time,
     "timedelta": datetime.timedelta,
 }

@@ -20,6 +20,7 @@ from actors.core.define.request import DefineRequest
 from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.places.saver import saver_on
+from actors.core.python.function_name import REMOTE_MODULE
 from actors.core.security.confinement import check_confined, needs_host
 from actors.core.spec.job_types.js import JS
 from actors.core.supervisor.isolation import ISOLATED_JOBS
@@ -60,6 +61,8 @@ def claiming_attempt(call: Call[Any, Any], cause: Cause | None) -> str:
 
 def permitted(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
     """Return a spec as its submitter may have it. Raises Forbidden, NotFound."""
+    if spec.backend.get("module") == REMOTE_MODULE:  # its input has the globals of a program
+        spec = replace(spec, withheld=True)
     if call.principal.is_isolated:
         return as_isolated_child(call.gateway.view, spec, calling_job(call))
     is_deployed = spec.app_call is not None and spec.app_call.version  # by a token with its rights

@@ -237,3 +237,12 @@ def test_a_session_at_a_terminal(node: NodeProcess, terminal: Terminal, tmp_path
     history = tmp_path / ".local" / "state" / "jobd" / "repl_history"
     assert "_.name" in history.read_text().splitlines()
     assert history.stat().st_mode & 0o077 == 0
+
+
+def test_a_pasted_class_may_have_blank_lines(terminal: Terminal) -> None:
+    terminal.until(PROMPT)
+    lines = (
+        "@actors.remote|class Pasted:|    n = 6||    def times(self):|        return 7 * self.n||"
+    )
+    terminal.type(f"{lines}|print('got', Pasted.remote().times.remote().get())|".replace("|", "\r"))
+    assert "Error" not in terminal.until(r"got 42")

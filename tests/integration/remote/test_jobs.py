@@ -105,7 +105,7 @@ def test_a_detached_actor_outlives_its_program_and_gets_its_last_calls(node, tmp
         import actors, helpers
         print("top")
 
-        @actors.remote(num_cpus=0.01)
+        @actors.remote(description="a job")
         class Counter:
             n = 0
             def add(self):
@@ -136,7 +136,7 @@ def test_a_detached_actor_outlives_its_program_and_gets_its_last_calls(node, tmp
 
 
 def test_each_caller_has_the_scopes_of_its_own_token(node, tmp_path):
-    worker = make_worker(name="scoped", environment={"SEEN": "yes"}).remote()
+    worker = make_worker(name="scoped", max_restarts=1, environment={"SEEN": "yes"}).remote()
     worker.add.remote().get(timeout=60)
     minted = node.call("POST", "/tokens", {"name": "reader", "scopes": ["read"]})
     program = """
@@ -144,14 +144,15 @@ def test_each_caller_has_the_scopes_of_its_own_token(node, tmp_path):
 
         worker = actors.get_actor("scoped")
         print(worker.variable.remote("SEEN").get())
-        for use in (lambda: worker.add.remote().get(), lambda: actors.kill(worker)):
+        for use in (lambda: worker.add.remote().get(), lambda: actors.kill(worker),
+                    lambda: actors.kill(worker, no_restart=False)):
             try:
                 use()
             except actors.JobdError as error:
                 print(error.code)
     """
     done = run(tmp_path, program, JOBD_URL=node.url, JOBD_TOKEN=minted["token"], JOBD_DATA="")
-    assert done.stdout.split() == ["yes", Forbidden.code, Forbidden.code], done.stderr
+    assert done.stdout.split() == ["yes", *[Forbidden.code] * 3], done.stderr
     assert worker.add.remote().get() == 2
 
 
@@ -225,3 +226,18 @@ def test_a_job_can_have_child_actors(node):
         return child.remote(1).add.remote().get()
 
     assert actors.get([count.remote(), count.remote()], timeout=90) == [2, 2]
+
+
+def test_readers_see_no_global_and_callers_no_secret_of_an_error(node):
+    with Client() as client:
+        client.secrets.put("pw", "a-long-password")
+    worker = make_worker(environment={"PASSWORD": {"secret": "pw"}}).remote(np.ones(500_000))
+    with pytest.raises(ConnectionError, match=r"no server for me:\*\*\*") as raised:
+        worker.connect.remote().get(timeout=60)
+    assert "a-long-password" not in f"{raised.value.args}{raised.value.remote_traceback}"
+    minted = node.call("POST", "/tokens", {"name": "dashboard", "scopes": ["read"]})
+    job_id = job_of(node, worker)["id"]
+    with Client(node.url, token=minted["token"]) as reader:
+        assert reader.get_job(job_id).spec == {}
+        with pytest.raises(Forbidden):
+            reader.job_source(job_id)

@@ -11,7 +11,7 @@ from actors.user.keeping.job_place import job_at
 
 
 def make_worker(**options):
-    @actors.remote(**{"num_cpus": 0.01} | options)
+    @actors.remote(**options if "num_cpus" in options else {"description": "a job"} | options)
     class Worker:
         def __init__(self, start=0, reports=None):
             self.total = start + 0
@@ -31,6 +31,9 @@ def make_worker(**options):
 
         def count(self, end):
             yield from range(end)
+
+        def connect(self):
+            raise ConnectionError(f"no server for me:{os.environ['PASSWORD']}")
 
         def exit(self):
             os._exit(0)

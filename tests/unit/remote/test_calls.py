@@ -11,6 +11,7 @@ from typing import Any, cast
 import pytest
 
 import actors
+import jobd.testing
 from actors import limits
 from actors.errors import AskTimeout, InvalidInput
 from actors.user.process import process
@@ -304,3 +305,29 @@ def test_what_is_no_ref_is_said_so() -> None:
         actors.get(3)  # type: ignore[call-overload]
     with pytest.raises(TypeError, match="expected the Ref of a call, but got 3"):
         actors.wait([3])  # type: ignore[arg-type]
+
+
+def test_async_actors_share_no_class_and_get_the_current_variables(monkeypatch) -> None:
+    @actors.remote
+    class Lister:
+        items: list[object] = []
+
+        async def add(self) -> object:
+            self.items.append(os.environ["ITEM"])
+            return self.items
+
+    for item in "aab":
+        monkeypatch.setenv("ITEM", item)
+        assert Lister.remote().add.remote().get(timeout=60) == [item]
+
+
+def test_inline_runs_jobs_and_functions_on_this_machine() -> None:
+    @actors.remote(num_gpus=1)
+    def share(number: int) -> int:
+        return 12 // number
+
+    with jobd.testing.inline():
+        counter = Counter.options(num_gpus=1, name="gpu").remote(2)
+        assert share.remote(counter.add.remote()).get(timeout=60) == 4
+        with pytest.raises(ZeroDivisionError):
+            share.remote(0).get(timeout=60)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import select
+import subprocess
 import sys
 
 import pytest
@@ -246,3 +248,34 @@ def test_a_coroutine_is_cancelled_where_it_awaits_and_its_actor_goes_on() -> Non
     with pytest.raises(actors.Cancelled, match=r"Sleeper\.nap"):
         napping.get(timeout=60)
     assert after.get(timeout=60) == "after"
+
+
+OWNER = """
+import actors, os, re, subprocess, sys
+
+@actors.remote
+class Busy:
+    def start(self):
+        return os.getpid(), subprocess.Popen(["sleep", "600"]).pid
+    def crash(self):
+        os._exit(1)
+    def hold_the_gil(self):
+        print(flush=True)
+        re.match("(a+)+$", "a" * 99 + "b")
+
+crashing, busy = Busy.remote(), Busy.remote()
+print(*crashing.start.remote().get(), *busy.start.remote().get(), flush=True)
+actors.wait([crashing.crash.remote()])
+busy.hold_the_gil.remote().get()
+"""
+
+
+def test_no_process_outlives_a_crashed_actor_or_a_killed_owner(tmp_path) -> None:
+    (tmp_path / "owner.py").write_text(OWNER)
+    with subprocess.Popen([sys.executable, tmp_path / "owner.py"], stdout=subprocess.PIPE) as owner:
+        pids = owner.stdout.readline().decode().split()
+        owner.stdout.readline()
+        owner.kill()
+        assert len(pids) == 4
+        assert select.select([owner.stdout], [], [], 20)[0], "a process still has the pipe"
+        assert owner.stdout.read() == b""

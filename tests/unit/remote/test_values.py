@@ -14,6 +14,7 @@ from zoneinfo import ZoneInfo
 
 import msgpack
 import numpy as np
+import pydantic
 import pytest
 
 import actors
@@ -53,7 +54,8 @@ VALUES = [
     *(datetime.date(2026, 1, 2), datetime.time(1, 2), datetime.timedelta(-1, 2, 3)),
     *(decimal.Decimal("1.10"), uuid.UUID(int=5), Path("a/b"), Point((1,)), Pair(1, 2), Colour.RED),
     *(np.arange(6).reshape(2, 3).T, np.zeros((0, 3)), np.ones(100_000, "f2"), np.array(5)),
-    np.float32(0.5),
+    *(np.float32(0.5), np.complex64(1j), np.datetime64("2026"), np.timedelta64(5, "ns")),
+    datetime.time(1, tzinfo=ZoneInfo("Europe/Berlin")),
     *(np.array([(1, "a")], [("n", ">i4"), ("s", "U2")]), np.array(["2026"], "datetime64[D]")),
 ]
 
@@ -72,6 +74,7 @@ def test_tables_and_files_travel_as_for_jobs(tmp_path):
     packed = pack([frame, pd.NA, jobd.File(tmp_path / "a.txt"), np.float32(0.5)], "it")
     (tmp_path / "a.txt").write_text("after")
     table, gap, file, number = unpack(packed)
+    assert unpack(pack(pd.Timedelta(1500, "ns"), "it")).value == 1500
     pd.testing.assert_frame_equal(table, frame)
     assert (gap is pd.NA, file.path.name, file.path.read_text(), number) == (
         1,
@@ -81,7 +84,20 @@ def test_tables_and_files_travel_as_for_jobs(tmp_path):
     )
 
 
-def test_what_can_not_travel_is_refused_by_name(monkeypatch):
+class Settings(pydantic.BaseModel):
+    given: int = 1
+    unset: int = 2
+    _private: int = 3
+
+
+def test_a_model_keeps_its_unset_and_private_fields():
+    (sent := Settings(given=5))._private = 7
+    got = unpack(pack(sent, "it"))
+    assert (got, got.model_dump(exclude_unset=True), got._private) == (sent, {"given": 5}, 7)
+
+
+@pytest.mark.limits(ACTOR_VALUE_BYTES=1_000_000)
+def test_what_can_not_travel_is_refused_by_name():
     loop = []
     loop.append(loop)
     for value, why in (
@@ -94,7 +110,6 @@ def test_what_can_not_travel_is_refused_by_name(monkeypatch):
             pack_arguments((1,), {"key": [value]}, "fit")
     with pytest.raises(TypeError, match=r"argument 2 of fit .* contains itself"):
         pack_arguments((1, loop), {}, "fit")
-    monkeypatch.setattr(limits, "ACTOR_VALUE_BYTES", 1_000_000)
     with pytest.raises(TooLarge, match=r"the arguments of fit .* 1,200,000 bytes"):
         pack_arguments((b"x" * 600_000, np.ones(600_000, "u1")), {}, "fit")
 
