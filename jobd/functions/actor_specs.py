@@ -14,7 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from actors.core.python.conversion import UNCHANGED
-from actors.core.python.function_name import REMOTE_MODULE
+from actors.core.python.variables import REMOTE_MODULE
 from actors.core.spec.job_types.requirements import script_block
 from actors.errors import InvalidInput
 from actors.model.labels import ACTOR, ACTOR_DETACHED, ACTOR_NAMESPACE

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.python.app_name import APP
+from actors.core.python.variables import REMOTE_MODULE
 from actors.model.spec import JobSpec
 
 DJANGO_ENTRY: Final = "run_django_task"
-REMOTE_MODULE: Final = "jobd_remote.py"  # of all actors and remote functions
 
 
 def function_of(spec: JobSpec) -> str:

@@ -52,6 +52,7 @@ ARGUMENTS: Final = "JOBD_ARGUMENT_FILES"  # a variable with the folder to which 
 RESULT_FILES: Final = ".jobd-result"  # the folder among the artifacts with a result's large values
 RESULTS: Final = "JOBD_RESULT_FILES"  # a variable with the folder from which the node collects them
 SMALL_OUTPUT: Final = "JOBD_SMALL_OUTPUT"  # a variable that moves large plain JSON there too
+REMOTE_MODULE: Final = "jobd_remote.py"  # of all actors and remote functions
 ACTOR_SOCKET: Final = "actor.sock"  # beside the output file of an actor's job
 ACTOR_IDLE: Final = "actor.idle"  # beside that socket; it is created when the actor becomes idle
 GUARDED_FILES: Final = ".jobd-guarded"  # a file that a call's process takes (`guarded_files.py`)

@@ -20,7 +20,7 @@ from actors.core.define.request import DefineRequest
 from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
 from actors.core.places.saver import saver_on
-from actors.core.python.function_name import REMOTE_MODULE
+from actors.core.python.variables import REMOTE_MODULE
 from actors.core.security.confinement import check_confined, needs_host
 from actors.core.spec.job_types.js import JS
 from actors.core.supervisor.isolation import ISOLATED_JOBS

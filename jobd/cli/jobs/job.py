@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from actors.core.python.function_name import REMOTE_MODULE
+from actors.core.python.variables import REMOTE_MODULE
 from actors.core.text.commits import commit_text
 from actors.errors import JobdError
 from jobd.cli.base.complete import JOB

@@ -230,7 +230,7 @@ def test_a_job_can_have_child_actors(node):
 
 def test_readers_see_no_global_and_callers_no_secret_of_an_error(node):
     with Client() as client:
-        client.secrets.put("pw", "a-long-password")
+        client.secrets.put("pw", b"a-long-password")
     worker = make_worker(environment={"PASSWORD": {"secret": "pw"}}).remote(np.ones(500_000))
     with pytest.raises(ConnectionError, match=r"no server for me:\*\*\*") as raised:
         worker.connect.remote().get(timeout=60)

@@ -11,7 +11,10 @@ import pytest
 
 import actors
 from actors.errors import ActorDied, ActorUnavailable, JobdError
+from actors.user import process
+from actors.user.options import attempts
 from actors.user.task_error import as_raised_here, task_error
+from tests.integration.node_process import until
 from tests.unit.remote import plain
 from tests.unit.remote.actor_classes import (
     Counter,
@@ -279,3 +282,17 @@ def test_no_process_outlives_a_crashed_actor_or_a_killed_owner(tmp_path) -> None
         assert len(pids) == 4
         assert select.select([owner.stdout], [], [], 20)[0], "a process still has the pipe"
         assert owner.stdout.read() == b""
+
+
+def test_a_death_is_logged_once_for_all_its_calls_and_leaves_no_peer(caplog) -> None:
+    counter = Counter.remote()
+    counter.exit.remote()
+    actors.wait(refs := [counter.add.remote() for _ in range(50)], num_returns=len(refs))
+    until(lambda: not process.process().keepers._children._link.peers)
+    process.end()
+    assert caplog.text.count("nobody read") == 1
+
+
+@pytest.mark.parametrize(("restarts", "most"), [(1, 2), (5000, 1000), (-1, 1000)])
+def test_a_job_gets_an_attempt_for_each_restart(restarts, most) -> None:
+    assert attempts(restarts)["max_attempts"] == most

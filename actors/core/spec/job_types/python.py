@@ -6,9 +6,8 @@ from typing import Final
 
 import msgspec
 
-from actors.core.python.function_name import REMOTE_MODULE
 from actors.core.python.preload import PRELOAD, trusted_packages
-from actors.core.python.variables import AROUND, CONVERT, METHODS, RETRY_FOR, SETUP
+from actors.core.python.variables import AROUND, CONVERT, METHODS, REMOTE_MODULE, RETRY_FOR, SETUP
 from actors.core.spec.job_types.command import COMMAND, launch_process, take_process_keys
 from actors.core.spec.job_types.deployed import DEPLOYED, take_deployed
 from actors.core.spec.job_types.durable import take_durable
