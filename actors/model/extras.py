@@ -29,9 +29,10 @@ class Extra(NamedTuple):
 CRI: Final = Extra("cri", "grpc")
 KUBERNETES: Final = Extra("kubernetes", "kubernetes")
 MCP: Final = Extra("mcp", "mcp")
+NUMPY: Final = Extra("numpy", "numpy")
 OTEL: Final = Extra("otel", "opentelemetry.sdk")  # `mcp` installs the parent package
 ROCKSDB: Final = Extra("rocksdb", "rocksdict")
 S3: Final = Extra("s3", "botocore")
 SSO: Final = Extra("sso", "joserfc")
 WASM: Final = Extra("wasm", "wasmtime")
-EXTRAS: Final = (CRI, KUBERNETES, MCP, OTEL, ROCKSDB, S3, SSO, WASM)
+EXTRAS: Final = (CRI, KUBERNETES, MCP, NUMPY, OTEL, ROCKSDB, S3, SSO, WASM)

@@ -161,6 +161,8 @@ def _install(
     """Build the environment, and switch to it if it accepts this machine's configuration."""
     previous = installation.current()
     extras = {*options.extra, *installation.kept_extras(archive)}
+    if not runs_node:
+        extras.add("numpy")  # so that the prompt can receive arrays
     folder = installation.folder_for(archive, extras)
     if folder == previous and not starts(folder):
         folder = folder.with_name(f"{folder.name}-repaired")  # never touch the current environment

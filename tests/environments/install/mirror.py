@@ -43,8 +43,9 @@ def conda_package(name, version, *options, build=""):
 
 
 def wheels(python):
-    """Return a cached folder with the wheels of the base and of the extra `s3` for a Python."""
-    locks = [CHECKOUT / LOCKS / name for name in ("requirements.lock", "extras/s3.lock")]
+    """Return a cached folder with the wheels of a laptop and of the extra `s3` for a Python."""
+    names = ("requirements.lock", "extras/numpy.lock", "extras/s3.lock")
+    locks = [CHECKOUT / LOCKS / name for name in names]
     key = hashlib.sha256(
         b"".join([bytes(python.resolve()), *(lock.read_bytes() for lock in locks)])
     )

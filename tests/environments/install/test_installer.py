@@ -94,7 +94,7 @@ def test_upgrades_keep_extras_and_the_environments_that_are_in_use(laptop, mirro
             supervisor.kill()
     laptop.install(archive(tmp_path, version="7.5"))
     assert (laptop.version(), laptop.environments()) == ("7.5", ["7.4", "7.5"])
-    assert release_in(laptop.root / "current").extras == ("s3",)
+    assert release_in(laptop.root / "current").extras == ("numpy", "s3")
     laptop.run(laptop.root / "current/bin/python", "-c", "import botocore")
 
 
@@ -214,6 +214,20 @@ def test_the_line_of_an_older_cluster_keeps_a_newer_jobd(node, laptop, tmp_path)
     assert laptop.environments() == ["0.100"]
     laptop.install(archive(tmp_path, version="0.9"))  # without an invite, this is a rollback
     assert laptop.version() == "0.9"
+
+
+def test_the_prompt_of_a_laptop_receives_an_array(node, laptop):
+    laptop.run(sys.executable, *line_of(node)[1:])
+    typed = """
+@actors.remote(dependencies=["numpy"])
+class Model:
+    def embed(self):
+        import numpy
+        return numpy.ones(2)
+
+print(repr(actors.get(Model.remote().embed.remote())))
+"""
+    assert "array([1., 1.])" in laptop.run("sh", "-c", 'echo "$0" | .local/bin/jobd repl', typed)
 
 
 def test_a_login_keeps_the_release_of_the_user_s_node(node, laptop, tmp_path):

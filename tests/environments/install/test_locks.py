@@ -11,7 +11,8 @@ from jobd.release.installer.interpreter import PYTHON
 
 NODES = ("x86_64-manylinux_2_31", "aarch64-manylinux_2_31")
 LAPTOPS = ("x86_64-apple-darwin", "aarch64-apple-darwin", "x86_64-pc-windows-msvc")
-OF_LAPTOPS = ([], ["--requirements=extras/mcp.lock"])
+NUMPY = "--requirements=extras/numpy.lock"
+OF_LAPTOPS = ([NUMPY], [NUMPY, "--requirements=extras/mcp.lock"])
 
 
 @pytest.mark.timeout(900)
