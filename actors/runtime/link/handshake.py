@@ -295,8 +295,6 @@ class Introduction:
         if hello.lane:
             if node is not None:
                 self._peers.add_lane(node, lane, is_bulk=True)
-        elif node is None and self._takes_a_route(hello):
-            raise BadFrame(f"{hello.node[:64]} is another process's name")
         elif node is not None and node.incarnation == hello.incarnation:
             if self._was_broken:
                 self._was_broken = False
@@ -304,16 +302,14 @@ class Introduction:
         else:
             for known in self._peers.neighbours():
                 self._losses.lose(known.node, "it was restarted")
-            self._outbound.add_peer(Peer(hello, principal=self._principal), lane)
+            peer = Peer(hello, principal=self._principal)
+            # Someone else's actor may pose as a process that this one already calls.
+            self._outbound.add_peer(peer, lane, keeps_route=self._outbound.sockets.is_private)
             self._ready.set(hello.node)
             if self._on_node is not None:
                 self._on_node(hello.node)
             if not self._outbound.sockets.is_private:
                 self.say_hello(BULK_LANE)
-
-    def _takes_a_route(self, hello: Hello) -> bool:
-        """Return whether someone else's actor poses as a process that this one already calls."""
-        return self._outbound.sockets.is_private and hello.node in self._outbound.engine.routes
 
     def on_refusal(self, lane: Lane, envelope: Envelope) -> None:
         """Say hello again if the node has forgotten this process; else it was refused."""

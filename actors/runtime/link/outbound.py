@@ -83,15 +83,18 @@ class Outbound:
         """Return the address by which other processes know an actor of this one."""
         return f"{SCHEME}{self.node}{address}" if address.startswith("/") else address
 
-    def add_peer(self, peer: Peer, lane: Lane | None = None) -> None:
-        """Add a peer, and send letters for its process there. A neighbour comes with a lane."""
+    def add_peer(self, peer: Peer, lane: Lane | None = None, *, keeps_route: bool = False) -> None:
+        """Add a peer, and send letters for its process there. A neighbour comes with a lane.
+
+        With `keeps_route`, those letters stay on their present way, if they have one.
+        """
         self.peers.add(peer)
         peer.route = _Way(self, peer)
-        if lane is None:  # a link of its own goes before the way through the node
+        if lane is not None:
+            self.peers.add_lane(peer, lane)
+        if lane is None or keeps_route:  # a link of its own goes before the way through the node
             self.engine.routes.setdefault(peer.node, peer.route)
-            return
-        self.peers.add_lane(peer, lane)
-        if self._calls_back:
+        elif self._calls_back:
             self.engine.routes[peer.node] = peer.route
 
     def origin(self, lane: Lane) -> Origin:

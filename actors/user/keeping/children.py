@@ -204,7 +204,7 @@ class ChildPlace:
         except ActorUnavailable:
             pass  # its exit will be reported
         else:
-            self._keeper.arrived(instance)
+            self._keeper.arrived(instance, self._loop.route_of(instance))
 
     def crashed(self, death: ActorDied) -> None:
         """Start another instance if a restart is left, and else end the actor."""

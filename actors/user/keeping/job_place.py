@@ -17,7 +17,9 @@ from typing import Final
 
 from actors import limits
 from actors.errors import ActorDied, ActorUnavailable, Conflict, JobdError
+from actors.runtime.engine.future import LoopFuture
 from actors.runtime.engine.letter import Letter
+from actors.runtime.engine.route import Route
 from actors.runtime.link.link import Link
 from actors.runtime.messages.address import SCHEME, at_node, node_of
 from actors.runtime.messages.effects import ReplyTo
@@ -66,6 +68,14 @@ class _Line:
             )
             connection, _ = await running.sock_accept(listener)
         await running.create_connection(lambda: self.session, sock=connection)
+
+    @property
+    def route(self) -> Route:
+        """The way to the attempt. The loop has another if that actor has called this process."""
+        assert self.link is not None
+        (peer,) = self.link.peers.values()
+        assert peer.route is not None
+        return peer.route
 
     def close(self) -> None:
         if self.link is not None:
@@ -137,21 +147,21 @@ class JobPlace:
         if not (begun := await pipe.receive()):
             return
         if line.link is None:
-            await line.open(self._loop, self._keeper.description.title, self._arrive)
+            await line.open(self._loop, self._keeper.description.title, partial(self._arrive, line))
         elif not begun.startswith(KNOWN):
             self._interrupt("it was restarted, or this process was away for too long")
             return
         elif self._instance:
-            self._keeper.arrived(self._instance)
+            self._keeper.arrived(self._instance, line.route)
         try:
             await line.session.carry(pipe, begun[1:])
         finally:
             self._keeper.hold()
             self._reached_s = time.monotonic()
 
-    def _arrive(self, process: str) -> None:
-        instance, line = at_node(process, JOB_ACTOR), self._line
-        described = self._loop.ask(instance, Describe(), timeout_s=None)
+    def _arrive(self, line: _Line, process: str) -> None:
+        instance, described = at_node(process, JOB_ACTOR), LoopFuture[object]()
+        line.route.carry(instance, Letter(Describe(), described))
 
         def begin() -> None:
             try:
@@ -160,7 +170,7 @@ class JobPlace:
                 return  # the job's state will show why
             if line is self._line and isinstance(description, Description):
                 self._instance, self._keeper.description = instance, description
-                self._keeper.arrived(instance)
+                self._keeper.arrived(instance, line.route)
 
         described.add_done_callback(begin)
 
@@ -181,11 +191,11 @@ class JobPlace:
 
     def restart(self, done: ReplyTo) -> None:
         """Have the instance exit, as in a crash. It answers only to refuse."""
-        if not self._instance:
+        if self._line is None or not self._instance:
             done.set(None)
             return
         self._restarted.append(done)
-        self._loop.deliver(self._instance, Letter(Kill(no_restart=False), done))
+        self._line.route.carry(self._instance, Letter(Kill(no_restart=False), done))
 
     def kill(self, done: ReplyTo) -> None:
         """Cancel the job, and answer once it has freed its GPU."""

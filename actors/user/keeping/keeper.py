@@ -23,7 +23,7 @@ from actors.errors import ActorDied, ActorUnavailable, JobdError
 from actors.runtime.engine.actor import Context, LoopActor, handles
 from actors.runtime.engine.letter import Letter
 from actors.runtime.engine.outlet import Outlet
-from actors.runtime.messages.address import node_of
+from actors.runtime.engine.route import Route
 from actors.runtime.messages.effects import Effects, Reply, ReplyTo
 from actors.user.blueprint import Description
 from actors.user.call_box import CallBox
@@ -156,7 +156,9 @@ class Keeper(LoopActor):
                     blobs[at] = b""
                 else:
                     self._stored.add(blob.number)
-                    weakref.finalize(blob, _forget, self._loop, self._instance, blob.number)
+                    weakref.finalize(
+                        blob, _forget, self._loop, self._carry, self._instance, blob.number
+                    )
         arguments = Packed(call.arguments.body, tuple(blobs))
         return Call(call.method, call.number, arguments, tuple(stored))
 
@@ -182,7 +184,7 @@ class Keeper(LoopActor):
             return [Reply(context.reply, "dropped")]
         if message.number not in self._sent:
             return [Reply(context.reply, "unknown")]
-        self._loop.deliver(self._instance, Letter(message, context.reply))
+        self._carry(self._instance, Letter(message, context.reply))
         return None
 
     @handles(Kill)
@@ -200,13 +202,12 @@ class Keeper(LoopActor):
 
     # -- what the place tells
 
-    def arrived(self, instance: str) -> None:
-        """Send the calls to the instance at an address."""
+    def arrived(self, instance: str, route: Route | None) -> None:
+        """Send the calls to the instance at an address, by the route of its link."""
         described = self.description
         is_exact = described.max_restarts != 0 and described.max_task_retries != -1
         self._room = described.max_concurrency if is_exact else sys.maxsize
         self._instance = instance
-        route = self._loop.routes.get(node_of(instance))
         self._carry = self._loop.deliver if route is None else route.carry
         self._send_waiting()
 
@@ -284,6 +285,8 @@ class _Sent:
             self.letter.fail(error)
 
 
-def _forget(loop: ActorLoop, instance: str, number: int) -> None:
+def _forget(
+    loop: ActorLoop, carry: Callable[[str, Letter], None], instance: str, number: int
+) -> None:
     with suppress(RuntimeError, ActorUnavailable):  # the loop has ended
-        loop.post(partial(loop.tell, instance, Forget(number)))
+        loop.post(partial(carry, instance, Letter(Forget(number))))

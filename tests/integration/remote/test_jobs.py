@@ -13,6 +13,7 @@ from actors.user import process
 from jobd.client import Client
 from jobd.functions.call import Call
 from tests.integration.node_process import running, until
+from tests.integration.python.conftest import write_wheel
 from tests.integration.remote.workers import job_of, make_worker, run
 from tests.support.nvml.machine import RTX_4090, Machine
 from tests.support.parts import need
@@ -92,6 +93,38 @@ def test_jobs_and_child_processes_call_each_other():
     assert job.add_to.remote(child).get(timeout=60) == 104
     assert child.add_to.remote(job).get(timeout=60) == 106
     assert make_worker().remote(1).add_to.remote(job).get(timeout=60) == 107
+
+
+def test_two_jobs_call_each_other():
+    first, second = make_worker().remote(1), make_worker().remote(10)
+    assert first.add_to.remote(second).get(timeout=60) == 11
+    assert second.add_to.remote(first).get(timeout=60) == 12
+    assert first.add_to.remote(second).get(timeout=60) == 23
+
+
+def test_jobs_with_their_own_packages_call_and_create_other_actors(tmp_path):
+    write_wheel(tmp_path, "steps", "STEP = 5")
+    program = """
+        import os, actors
+
+        UV = {"UV_FIND_LINKS": os.getcwd(), "UV_OFFLINE": "1", "UV_NO_CONFIG": "1"}
+        OWN = {"dependencies": ["steps"], "environment": UV}
+
+        @actors.remote
+        class Adder:
+            def add(self, number, other=None):
+                import steps
+                return steps.STEP + (other.add.remote(number).get() if other else number)
+
+        @actors.remote(**OWN)
+        def add_thrice(other):
+            by_child = Adder.remote().add.remote(0)
+            return Adder.options(**OWN).remote().add.remote(by_child, other).get()
+
+        print(add_thrice.remote(Adder.options(**OWN).remote()).get())
+    """
+    done = run(tmp_path, program)
+    assert done.stdout == "15\n", done.stderr
 
 
 def test_a_pool_is_refused():
