@@ -47,6 +47,7 @@ from jobd.functions.failure import JobFailed
 from jobd.functions.log_echo import LogEcho
 from jobd.functions.server import add_caller_packages
 from jobd.notices import report
+from jobd.system.client_extras import require_package
 from jobd.transport.own_threads import requests
 
 _QUIET_S: Final = 5.0  # after which an actor says why it hasn't started
@@ -86,6 +87,7 @@ class ActorCluster:
         self, description: Description, options: Options, blueprint: Packed, owner: str
     ) -> tuple[str, Description | None]:
         """Return the id of an actor's job, and its description if the actor existed already."""
+        require_package("aiohttp")  # for its tunnel
         key = options.namespace, options.name
         if not (found := self.find_actor(*key) if options.name else None):
             spec = actor_spec(description, options, blueprint, owner)

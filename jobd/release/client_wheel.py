@@ -32,6 +32,7 @@ def build_client_wheel(checkout: Path, folder: Path) -> Path:
     }
     members[f"{stem}.dist-info/METADATA"] = "".join(_metadata(project)).encode()
     members[f"{stem}.dist-info/WHEEL"] = _WHEEL.encode()
+    members[f"{stem}.dist-info/entry_points.txt"] = "".join(_entry_points(project)).encode()
     members[f"{stem}.dist-info/licenses/LICENSE"] = (checkout / "LICENSE").read_bytes()
     record = f"{stem}.dist-info/RECORD"
     lines = (f"{name},sha256={_digest(data)},{len(data)}\n" for name, data in members.items())
@@ -59,6 +60,12 @@ def _metadata(project: dict[str, Any]) -> Iterator[str]:
     for extra, requirements in project["optional-dependencies"].items():
         yield f"Provides-Extra: {extra}\n"
         yield from (f'Requires-Dist: {each}; extra == "{extra}"\n' for each in requirements)
+
+
+def _entry_points(project: dict[str, Any]) -> Iterator[str]:
+    for group, entries in project["entry-points"].items():
+        yield f"[{group}]\n"
+        yield from (f"{name} = {target}\n" for name, target in entries.items())
 
 
 def _digest(data: bytes) -> str:

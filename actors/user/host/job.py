@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, override
+from typing import Any, Final
 
 import msgspec
 
@@ -65,7 +65,6 @@ class _WatchedActor(UserActor):
                 self._mark.touch()
                 self._is_marked = True
 
-    @override
     def _take_in(self, letter: Letter) -> None:
         if self._is_marked:  # at once, because the call may keep this thread from running
             self._is_marked = False

@@ -19,10 +19,11 @@ pytestmark = pytest.mark.slow
 
 _IMPORT_ALL = """
 import importlib, pkgutil, actors, jobd
-for name in "client", "files", "functions", "testing", "transport":
-    package = importlib.import_module(f"jobd.{name}")
-    for each in pkgutil.walk_packages(package.__path__, f"jobd.{name}."):
+own = [f"jobd.{name}" for name in ("client", "files", "functions", "testing", "transport")]
+for name in *own, "actors.sent_code", "actors.user":
+    for each in pkgutil.walk_packages(importlib.import_module(name).__path__, f"{name}."):
         importlib.import_module(each.name)
+actors.user.cluster.installed_cluster()
 print(jobd.__version__)
 """
 
@@ -72,7 +73,7 @@ def test_both_wheels_get_a_warning_but_the_names_that_a_node_supplies_do_not(sit
     for package in "jobd", "actors":
         (tmp_path / package).symlink_to(site / package)
     for name, text in own_metadata("1").items():
-        (tmp_path / name).parent.mkdir()
+        (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     assert not run(tmp_path, "import jobd").stderr
     for about in tmp_path.glob("*.dist-info"):
