@@ -16,6 +16,7 @@ from actors.user.blueprint import Description
 from actors.user.family import Owner
 from actors.user.host.main_thread import lend_main_thread
 from actors.user.host.user_actor import UserActor
+from actors.user.host.windows_helpers import tie_helpers
 from actors.user.process import Process, process
 from actors.user.values.packed import Packed
 
@@ -23,6 +24,7 @@ from actors.user.values.packed import Packed
 def main() -> NoReturn:
     """Connect to the owner that standard input names, and exit when that input ends."""
     del sys.argv[1:]
+    tie_helpers()
     endpoint, secret = sys.stdin.readline().split()
     lifeline = os.dup(0)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)

@@ -2,6 +2,7 @@
 
 import json
 import os
+import textwrap
 
 import pytest
 
@@ -131,20 +132,134 @@ def test_the_client_library_works_with_and_without_asyncio(laptop):
     assert printed.splitlines() == [r"succeeded b'hello\n'", "{'succeeded'}"]
 
 
+ACTORS = """
+import asyncio, os, subprocess, sys, time, _winapi
+import actors
+from jobd.client import Client
+
+@actors.remote
+class Counter:
+    total = 0
+    def add(self, amount=1):
+        self.total += amount
+        return self.total
+    def add_to(self, other):
+        return other.add.remote(self.total).get()
+    def say(self, text):
+        print(text)
+    def pid(self):
+        return os.getpid()
+    def start_helper(self):
+        command = [sys.executable, "-c", "import time; time.sleep(100)"]
+        return subprocess.Popen(command, stdout=-1, stderr=-1).pid
+    def exit(self):
+        os._exit(3)
+    def block(self):
+        time.sleep(100)
+
+@actors.remote
+class Gate:
+    def __init__(self):
+        self.opened = asyncio.Event()
+    async def wait(self):
+        return await self.opened.wait()
+    async def open(self):
+        self.opened.set()
+    async def pid(self):
+        return os.getpid()
+
+def error_of(ref):
+    actors.wait([ref])
+    return type(ref.failure()).__name__
+
+def watched(pid):
+    return _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, int(pid))
+
+def has_ended(process, within_ms=10_000):
+    return _winapi.WaitForSingleObject(process, within_ms) == _winapi.WAIT_OBJECT_0
+"""
+
+
+def run_with_actors(laptop, program):
+    """Return the words that a program prints. It is a file, because its classes need a source."""
+    (laptop.folder / "main.py").write_text(ACTORS + textwrap.dedent(program))
+    return laptop.run("python", "main.py").split()
+
+
 def test_an_actor_on_windows_is_called_from_the_repl(laptop):
     program = """
-        import subprocess, sys
-        import actors
-        from jobd.client import Client
-
-        @actors.remote
-        class Doubler:
-            def double(self, number):
-                return 2 * number
-
         Client().connect_actors()
-        Doubler.options(name="doubler").remote()
-        call = b"print(get(get_actor('doubler').double.remote(21)), bool(await aclient.status()))"
+        Counter.options(name="counter").remote().add.remote(21).get()
+        call = b"print(get(get_actor('counter').add.remote(21)), bool(await aclient.status()))"
         subprocess.run([sys.executable, "-m", "jobd", "repl"], input=call, check=True)
     """
-    assert laptop.run("python", "-", stdin=program).split() == ["42", "True"]
+    assert run_with_actors(laptop, program) == ["42", "True"]
+
+
+def test_child_actors_are_called_restarted_and_killed(laptop):
+    program = """
+        counter = Counter.options(max_restarts=1).remote()
+        gate, other = Gate.remote(), Gate.remote()
+        assert actors.get([counter.add.remote() for _ in range(2000)]) == [*range(1, 2001)]
+        counter.say.remote("said").get()
+        waiting = gate.wait.remote()
+        gate.open.remote()
+        assert waiting.get() is True
+        assert gate.pid.remote().get() == other.pid.remote().get() != os.getpid()
+
+        crash, queued = counter.exit.remote(), counter.add.remote()
+        print(queued.get(), error_of(crash))
+
+        host = watched(counter.pid.remote().get())
+        helper = watched(counter.start_helper.remote().get())
+        blocked = counter.block.remote()
+        actors.kill(counter)
+        actors.kill(gate)
+        print(has_ended(host, within_ms=0), has_ended(helper))
+        print(error_of(blocked), error_of(gate.pid.remote()))
+        other.open.remote().get()
+    """
+    said = run_with_actors(laptop, program)
+    assert said == ["said", "1", "ActorUnavailable", "True", "True", "ActorDied", "ActorDied"]
+
+
+@pytest.mark.parametrize("ending", ["owner.stdin.close()", "owner.kill()"])
+def test_child_actors_end_with_their_owner(laptop, ending):
+    program = f"""
+        if sys.argv[1:]:
+            counter, gate = Counter.remote(), Gate.remote()
+            pids = [counter.pid.remote(), counter.start_helper.remote(), gate.pid.remote()]
+            counter.block.remote()
+            print(*actors.get(pids), flush=True)
+            sys.exit(sys.stdin.read() or None)
+        owner = subprocess.Popen([sys.executable, __file__, "owner"], stdin=-1, stdout=-1)
+        children = [watched(pid) for pid in owner.stdout.readline().split()]
+        {ending}
+        print(*map(has_ended, [watched(owner.pid), *children]))
+    """
+    assert run_with_actors(laptop, program) == ["True"] * 4
+
+
+def test_an_actor_and_a_function_are_jobs_on_the_linux_node(laptop, node):
+    (laptop.folder / "steps.py").write_bytes(b"STEP = 2\r\n")
+    program = """
+        import steps
+
+        @actors.remote(num_cpus=1)
+        class Far:
+            def step(self, counter, data):
+                print("said")
+                return sys.platform, counter.add.remote(steps.STEP).get(), data
+
+        @actors.remote
+        def platform():
+            return sys.platform
+
+        far, data = Far.options(name="far").remote(), os.urandom(3_000_000)
+        result = far.step.remote(Counter.remote(), data).get()
+        assert result == ("linux", 2, data), result[:2]
+        assert platform.remote().get() == "linux"
+    """
+    assert run_with_actors(laptop, program) == ["said"]
+    (job,) = node.call("GET", "/jobs?name=far")["items"]
+    assert node.ended(job["id"])["state"] == "cancelled"
