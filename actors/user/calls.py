@@ -128,10 +128,8 @@ class Calls:
 
     def _deliver(self, address: str, letter: Letter) -> None:
         loop = self._loop
-        if (cell := loop.cells.get(address)) is not None:
-            if letter.message.__class__ is Call and cell.mailbox.offer(letter):
-                return  # a keeper needs no turn for a call
-        elif address.startswith(JOB_PREFIX) and address not in loop.graveyard:
+        is_new = address not in loop.cells and address not in loop.graveyard
+        if is_new and address.startswith(JOB_PREFIX):
             if (owner := self._home.owner) is not None:
                 loop.routes[owner.name].carry(address, letter)
                 return

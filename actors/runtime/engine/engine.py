@@ -252,7 +252,7 @@ class Engine(ABC):
                     self.refuse(address, letter, self.nobody_at(address))
                 return
         if cell.mailbox.offer(letter):
-            if not cell.queued:
+            if not (cell.queued or cell.mailbox.empty()):  # a user's call needs no turn
                 self.wake(cell)
         else:
             full = f"the mailbox of {address} is full; its limit is {cell.mailbox.limit} messages"

@@ -13,6 +13,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from functools import partial
+from queue import SimpleQueue
 from typing import Any, cast
 
 from actors.core.python.stop import Stopped
@@ -33,7 +34,7 @@ class ThreadWorkers(Workers):
         self._threads = 0
         self._sleeping = 0  # threads that nobody has woken yet
         self._lock = threading.Lock()
-        self._wake_up = threading.Condition(self._lock)
+        self._wake_ups: SimpleQueue[None] = SimpleQueue()
         self._running: dict[int, Letter] = {}  # by thread
 
     # -- the loop's thread
@@ -54,7 +55,7 @@ class ThreadWorkers(Workers):
             with self._lock:
                 if self._sleeping:
                     self._sleeping -= 1
-                    self._wake_up.notify()
+                    self._wake_ups.put(None)
         elif self._is_made and self._threads < self._description.max_concurrency:
             self._threads += 1
             threading.Thread(target=self._serve, args=(self._threads,), daemon=True).start()
@@ -68,7 +69,8 @@ class ThreadWorkers(Workers):
         """Begin no further call; return those under way."""
         with self._lock:
             self._is_ended = True
-            self._wake_up.notify_all()
+            for _ in range(self._sleeping):
+                self._wake_ups.put(None)
             return self._under_way()
 
     def _under_way(self) -> list[Letter]:
@@ -119,17 +121,18 @@ class ThreadWorkers(Workers):
             del letter  # while the thread sleeps, its arguments needn't live
 
     def _next(self, number: int) -> Letter | None:
-        with self._lock:
-            self._running.pop(number, None)
-            while not self._is_ended:
+        while True:
+            with self._lock:
+                self._running.pop(number, None)
+                if self._is_ended:
+                    return None
                 # Counted first, then looked: what comes in between wakes.
                 self._sleeping += 1
                 if self._calls:
                     self._sleeping -= 1
                     letter = self._running[number] = self._calls.popleft()
                     return letter
-                self._wake_up.wait()
-            return None
+            self._wake_ups.get()
 
     def _run(self, letter: Letter) -> None:
         """Run one call. Raises what is not an Exception."""
