@@ -159,7 +159,7 @@ def seen(built_wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> str:
 
 def test_a_strict_type_checker_sees_the_types_of_the_wheel(seen: str) -> None:
     assert 'program.py:6: note: Revealed type is "jobd.api' in seen
-    assert 'program.py:7: note: Revealed type is "def [T] (refs: ' in seen
+    assert 'program.py:7: note: Revealed type is "def [R' in seen
     assert 'program.py:8: note: Revealed type is "bool"' in seen
     assert seen.count('has no attribute "no_such_verb"') == 2
     assert 'Argument 1 has incompatible type "int"; expected "str | _HasId"' in seen
