@@ -17,13 +17,17 @@ import msgspec
 from actors import limits
 from actors.core.python.failures import Fatal
 from actors.core.python.variables import ACTOR_IDLE
+from actors.errors import Forbidden
+from actors.runtime.engine.actor import Context
 from actors.runtime.engine.future import LoopFuture
 from actors.runtime.engine.letter import Letter
 from actors.runtime.messages.address import at_node
+from actors.runtime.messages.effects import Fail
 from actors.user.blueprint import Description, unpacked_blueprint
 from actors.user.host.main_thread import lend_main_thread, on_main_thread
 from actors.user.host.porter import Porter
 from actors.user.host.user_actor import UserActor
+from actors.user.keeping.job_place import CALLED_ACTOR
 from actors.user.loop import ActorLoop
 from actors.user.messages import JOB_ACTOR
 from actors.user.process import Process, process
@@ -32,6 +36,7 @@ from actors.user.task_error import CLASS_NOTE, task_error
 from actors.user.values.packed import Packed
 
 _LOOK_S: Final = 1.0
+_UNVOUCHED: Final = "no node has vouched for this call"
 
 
 def serve(description: dict[str, Any], owner: str, blueprint: list[bytes]) -> None:
@@ -45,7 +50,10 @@ def serve(description: dict[str, Any], owner: str, blueprint: list[bytes]) -> No
 
 
 class _WatchedActor(UserActor):
-    """Shows its node by a file since when it has been idle."""
+    """Shows its node by a file since when it has been idle.
+
+    Anyone knows its address, so it refuses the callbacks of the actors that it calls itself.
+    """
 
     def __init__(
         self,
@@ -65,7 +73,15 @@ class _WatchedActor(UserActor):
                 self._mark.touch()
                 self._is_marked = True
 
+    def receive(self, message: Any, context: Context) -> Any:
+        if context.principal is CALLED_ACTOR:
+            return [Fail(context.reply, Forbidden(_UNVOUCHED))]
+        return super().receive(message, context)
+
     def _take_in(self, letter: Letter) -> None:
+        if letter.principal is CALLED_ACTOR:
+            letter.fail(Forbidden(_UNVOUCHED))
+            return
         if self._is_marked:  # at once, because the call may keep this thread from running
             self._is_marked = False
             self._mark.unlink(missing_ok=True)

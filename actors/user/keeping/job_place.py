@@ -34,8 +34,8 @@ from actors.user.resumable import KNOWN, Pipe, Session
 
 JOB_PREFIX: Final = f"{SCHEME}job-"
 _PAUSE_S: Final = 0.25
-# An actor may call back the actors whose handles it has got. Their numbers can't be guessed.
-_CALLING_BACK: Final = frozenset(("read", "run"))
+# An actor may call back the child actors whose handles it has got. Their numbers can't be guessed.
+CALLED_ACTOR: Final = Principal("an actor that this process calls", frozenset(("read", "run")))
 
 
 def address_of(job_id: str) -> str:
@@ -56,14 +56,14 @@ class _Line:
         self.session = Session()
         self.link: Link | None = None
 
-    async def open(self, loop: ActorLoop, title: str, on_ready: Callable[[str], None]) -> None:
+    async def open(self, loop: ActorLoop, on_ready: Callable[[str], None]) -> None:
         running = asyncio.get_running_loop()
         with socket.create_server(("127.0.0.1", 0)) as listener:
             listener.setblocking(False)
             self.link = loop.private_link(
                 f"tcp://127.0.0.1:{listener.getsockname()[1]}",
                 token=self.ticket,
-                principal=Principal(title, _CALLING_BACK),
+                principal=CALLED_ACTOR,
                 on_node=on_ready,
             )
             connection, _ = await running.sock_accept(listener)
@@ -147,7 +147,7 @@ class JobPlace:
         if not (begun := await pipe.receive()):
             return
         if line.link is None:
-            await line.open(self._loop, self._keeper.description.title, partial(self._arrive, line))
+            await line.open(self._loop, partial(self._arrive, line))
         elif not begun.startswith(KNOWN):
             self._interrupt("it was restarted, or this process was away for too long")
             return

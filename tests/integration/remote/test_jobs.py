@@ -10,6 +10,8 @@ import pytest
 import actors
 from actors.errors import Forbidden, InvalidInput
 from actors.user import process
+from actors.user.messages import Kill
+from actors.user.values.packing import pack_arguments
 from jobd.client import Client
 from jobd.functions.call import Call
 from tests.integration.node_process import running, until
@@ -274,3 +276,23 @@ def test_readers_see_no_global_and_callers_no_secret_of_an_error(node):
         assert reader.get_job(job_id).spec == {}
         with pytest.raises(Forbidden):
             reader.job_source(job_id)
+
+
+def test_an_actor_gets_no_rights_over_the_job_that_calls_it():
+    @actors.remote(description="a job")
+    class Peer:
+        def ask(self, other):
+            return other.call_back.remote(process.process().id).get()
+
+        def call_back(self, caller):
+            calls, address = process.process().calls, f"jobd://{caller}/actor/0"
+            refs = [calls.call(address, "one", pack_arguments((), {}, ""), None)]
+            refs.append(calls.ask(address, Kill()))
+            actors.wait(refs, num_returns=2)
+            return [getattr(ref.failure(), "code", None) for ref in refs]
+
+        def one(self):
+            return 1
+
+    first = Peer.options(max_concurrency=2).remote()
+    assert first.ask.remote(Peer.remote()).get(timeout=60) == [Forbidden.code] * 2
