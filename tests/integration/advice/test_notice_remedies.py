@@ -43,6 +43,7 @@ FOLLOWED_ELSEWHERE = {
     "test_descendants_get_the_contents_that_the_function_lists_or_it_gets_a_warning",
     "moved_tag": "integration/containers/test_image_tags.py::"
     "test_a_digest_keeps_the_code_of_a_queued_job",
+    "actor_waits": "integration/remote/test_jobs.py::test_an_actor_that_stays_queued_says_why",
     "idle_actor": "integration/remote/test_job_life.py::"
     "test_an_idle_actor_says_once_that_other_work_waits_for_its_gpu",
     "node_too_old": "environments/upgrade/test_skipping.py::"
@@ -89,7 +90,6 @@ FOLLOWED_ELSEWHERE = {
 
 # The remedy is in plain words, such as "give a later time".
 WITHOUT_COMMAND = [
-    "actor_waits",
     "autocommit_off",
     "broken_registration",
     "builds_not_locked",

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import socket
 
 import numpy as np
@@ -17,6 +18,7 @@ from jobd.functions.call import Call
 from tests.integration.node_process import running, until
 from tests.integration.python.conftest import write_wheel
 from tests.integration.remote.workers import job_of, make_worker, run
+from tests.support.jobctl import Jobctl
 from tests.support.nvml.machine import RTX_4090, Machine
 from tests.support.parts import need
 
@@ -246,11 +248,13 @@ def test_get_wait_and_await_take_the_call_of_any_job(node):
     assert asyncio.run(awaited()) == 3
 
 
-def test_an_actor_that_stays_queued_says_why(caplog, monkeypatch):
+def test_an_actor_that_stays_queued_says_why(node, caplog, monkeypatch):
     monkeypatch.setattr("jobd.functions.actor_cluster._QUIET_S", 0.1)
     queued = make_worker(placement={"node": "absent"}).remote().add.remote()
     assert until(lambda: "[actor_waits]" in caplog.text)
     assert "Worker hasn't started" in caplog.text and not queued.done
+    advised = re.search("`jobctl (.*?)`", caplog.text)[1].split()
+    assert "absent" in Jobctl(node.data)(*advised, code=0).text
 
 
 def test_a_job_can_have_child_actors(node):
