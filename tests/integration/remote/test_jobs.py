@@ -4,6 +4,7 @@ import asyncio
 import os
 import re
 import socket
+from concurrent.futures import as_completed
 
 import numpy as np
 import pytest
@@ -241,6 +242,7 @@ def test_get_wait_and_await_take_the_call_of_any_job(node):
     done, others = actors.wait(calls, num_returns=2, timeout=60)
     assert (len(done), {*done, *others}) == (2, {*calls})
     assert actors.get(calls) == [0, 1, 2]
+    assert {each.result() for each in as_completed([call.future() for call in calls])} == {0, 1, 2}
 
     async def awaited():
         return await make_worker(num_cpus=0).remote(1).add.remote(calls[2])
