@@ -119,7 +119,8 @@ class Wire:
         if curve is not None:
             curve.apply(socket)
         # A connection that sends nothing at all keeps a descriptor no longer than this.
-        socket.setsockopt(zmq.HANDSHAKE_IVL, 0 if is_private else limits.PEER_TIMEOUT_S * 1_000)
+        handshake_ms = 0 if is_private else int(limits.PEER_TIMEOUT_S * 1_000)
+        socket.setsockopt(zmq.HANDSHAKE_IVL, handshake_ms)
         if lane is None:
             socket.setsockopt(zmq.ROUTER_MANDATORY, 1)  # else a send to nobody is silent
             if callers is not None:
