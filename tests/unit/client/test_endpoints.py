@@ -29,6 +29,7 @@ WITHOUT_CLIENT = {
     "for curl": "get_folder_archive get_job_archive get_job_file upload_archive receive_webhook",
     "for browsers": "create_session end_session get_series get_sign_in_choices stream_changes",
     "for the UI's viewer": "get_live_file",
+    "for handles of actors": "forward_actor",
     "for other languages": "call_and_wait call_with_file get_outcome",
     "for `jobd.get_function`": "call_function",
     "for jobs": "put_registration delete_registration record_call",
@@ -44,7 +45,7 @@ ONLY_IN_LIBRARY = {
     "made for the UI": "get_map summarize_jobs",
 }
 ONLY_IN_JOBCTL = {
-    "tunnels": "exec_in_job forward_actor forward_port forward_server list_live_folder",
+    "tunnels": "exec_in_job forward_port forward_server list_live_folder",
     "for people": "list_attention mark_job_seen mark_run_seen",
     "for screens": "get_definition get_job_overview",
     "for `apply`": "plan_definition put_definition",

@@ -33,6 +33,7 @@ def test_an_environment_keeps_its_python_when_the_system_gets_another(tmp_path, 
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv("UV_PYTHON_PREFERENCE", "only-system")
     monkeypatch.setenv("UV_OFFLINE", "1")
+    monkeypatch.setenv("UV_CACHE_DIR", str(tmp_path / "cache"))
     monkeypatch.setattr(install, "resolve", lambda *_: None)  # it needs an index
     monkeypatch.setattr(install, "sync_file_system", lambda _: None)
     install._build(tmp_path / "env", ">=3", [])

@@ -863,7 +863,7 @@ def test_later_functions_schedules_and_callers_stay_with_their_app(make):
     cluster.use("pc")
     nightly = FUNCTION | {"name": "shop-work", "cwd": "/srv"} | HOURLY
     told = cluster.deploy({}, nightly, new={}, train=LARGE)
-    assert "shop runs only on node n1 (run, new, shop-work) and on pc, the only" in told
+    assert "runs only on node n1 (run, new, shop-work) and on pc, the only" in told
     assert [call(cluster, name)[1:] for name in ("new", "train")] == [("n1", 0, []), ("pc", 0, [])]
     assert start(cluster, "/schedules/shop-work/fire") == {"": "n1"}
     cluster.told = cluster.save(pipeline(a={"type": "python", "deployed": "shop/new"}))
