@@ -12,7 +12,7 @@ from tests.integration.job_files.conftest import fetch
 # Every other GET route is read, for each item of the list that precedes its parameter.
 UNREAD = {
     "streams, tunnels and sign-ins": "*/stream */tail /changes */ports/* */exec */tunnel "
-    "/tunnels/* /servers/*/* /sso/start /sessions/self",
+    "/jobs/*/actor /tunnels/* /servers/*/* /sso/start /sessions/self",
     "other forms of what is read": "*/files/* */artifacts/* */archive */batches */live/* *.svg "
     "/filesets/* /jobs/compare /maps/* /backfills/*",
     "measurements of one process or machine": "/actors* /series */usage /nodes/*/logs */doctor "
