@@ -22,6 +22,7 @@ from jobd.client.verb import Blocking
 from jobd.repl.table import Table, fields, labelled, lines_of
 
 _COMPLETED: Final = 100  # runs, and topics
+_KNOWN: Final = (*EVERY_NODE_HAS, addresses.slot(0))  # offered even while they are not running
 
 
 def is_describable(value: object) -> TypeGuard[NodeActor[Blocking]]:
@@ -103,14 +104,14 @@ class Actors(ModuleType):
         if slash:
             return [node + each for each in self._addresses(node or None, slash + rest)]
         names = sorted({each.name for each in self._client.list_nodes() if each.state != "left"})
-        known = (*EVERY_NODE_HAS, addresses.slot(0))
-        on_nodes = [name + each for name in names if name.startswith(prefix) for each in known]
+        on_nodes = [name + each for name in names if name.startswith(prefix) for each in _KNOWN]
         return on_nodes if prefix else [*self._addresses(None, "/"), *on_nodes]
 
     def _addresses(self, node: str | None, prefix: str) -> list[str]:
         """Runs and partitions have their short addresses, unless you have begun a full id."""
         running = [row.address for row in self._client.list_actors(prefix, node=node)]
         found = [each for each in running if not each.startswith((RUNS, PARTITIONS))]
+        found += [each for each in _KNOWN if each not in running]
         if RUNS.startswith(prefix[: len(RUNS)]):
             runs = self._client.runs.list(state=sorted(set(get_args(RunState)) - RUN_TERMINAL))
             found += [RUNS + short_id(run.id) for run in islice(runs, _COMPLETED)]
