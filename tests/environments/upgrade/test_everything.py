@@ -17,6 +17,7 @@ import pytest
 import yaml
 
 import jobd
+from actors.core.alert.announce import CLAIM_MS
 from actors.model import keys
 from actors.model.codec import RECORD_TYPES
 from jobd.node.wiring.stores import open_store
@@ -320,4 +321,6 @@ def test_nothing_changes_in_an_upgrade_or_a_recovery(tmp_path):
 
         run_everything(site, ids)
         site.cloud.submit(name="watched", cmd="false", notify=True)
-        until(lambda: any(b"watched failed" in came.body for came in site.receiver.came))
+        # If the cloud machine was lost in the middle of an alert, its claim must run out first.
+        patience_s = CLAIM_MS / 1000 + PATIENCE_S
+        until(lambda: any(b"watched failed" in c.body for c in site.receiver.came), patience_s)
