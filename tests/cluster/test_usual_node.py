@@ -261,7 +261,7 @@ def test_the_calls_of_an_app_stay_on_its_lone_node_until_its_deploy_spreads_them
             # The idle PC doesn't hide that this wait can never end.
             assert "can never start" in node.ended(call("film"))["detail"]
             (line,) = re.findall(r"only on node n1. To allow any node, add `(.+?)`", deploy())
-            assert "blog runs on any node" in deploy(line)
+            assert "blog: runs on any node" in deploy(line)
             assert nodes_of_thumbnails() == {"n1", "pc"}
             assert "blog runs on any node" in jobctl("app", "rollback", "blog", code=0).err
 
