@@ -142,15 +142,7 @@ def _texts_with(function: FunctionType) -> Iterator[Text]:
 
 def _class_without_methods(cls: type, namespace: dict[str, Any]) -> Written | None:
     """Return the newest statement that fits a class best, because a class doesn't know its file."""
-    line = vars(cls).get("__firstlineno__")  # since Python 3.13
-    candidates = [
-        (differences(cls, each.statement), each)
-        for text in texts_of(namespace)
-        for each in text.written
-        if each.qualified_name == cls.__qualname__
-        and isinstance(each.statement, ast.ClassDef)
-        and (line is None or each.begins_at(line))
-    ]
+    candidates = list(_namesakes(cls, namespace))
     if not candidates:
         return None
     fewest, best = min(candidates, key=itemgetter(0))
@@ -161,6 +153,17 @@ def _class_without_methods(cls: type, namespace: dict[str, Any]) -> Written | No
             "that name; rename one"
         )
     return best
+
+
+def _namesakes(cls: type, namespace: dict[str, Any]) -> Iterator[tuple[int, Written]]:
+    """Yield the statements that may have defined a class, each after its count of differences."""
+    line = vars(cls).get("__firstlineno__")  # since Python 3.13
+    for text in texts_of(namespace):
+        for each in text.written:
+            has_name = each.qualified_name == cls.__qualname__
+            is_in_place = has_name and (line is None or each.begins_at(line))
+            if is_in_place and isinstance(each.statement, ast.ClassDef):
+                yield differences(cls, each.statement), each
 
 
 def _inputs() -> list[tuple[str, str]]:
