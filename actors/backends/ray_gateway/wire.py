@@ -82,6 +82,18 @@ class State(TypedDict):
     copy_every_s: float
 
 
+class _Project(TypedDict, total=False):
+    packages: Packages | None  # a holder of 0.4.0 doesn't send it
+
+
+class Program(_Project):
+    """The part of a launch that decides the job's environment and its command line."""
+
+    argv: list[str]
+    python: Python | None
+    secrets: list[str]  # the variables that have them
+
+
 class _Additions(TypedDict, total=False):
     """The keys of a launch that a holder of 0.4.0 doesn't send."""
 
@@ -89,18 +101,14 @@ class _Additions(TypedDict, total=False):
     secret_files: dict[str, str]  # the values, by their paths
     datasets: list[Dataset]
     state: State | None
-    packages: Packages | None
     folder: str  # the key that names its directory, if that is not the attempt's own
     folder_terms: tuple[int, int] | None  # a `FolderTerms`
 
 
-class Launch(_Additions):
+class Launch(Program, _Additions):
     """What a task runs. A limit of 0 means no limit. The job's input is the data of the frame."""
 
-    argv: list[str]
-    python: Python | None
     environment: dict[str, str]  # with the values of the secrets
-    secrets: list[str]  # their variables
     cwd: str | None
     umask: int
     rlimits: dict[str, int]  # by name, such as NOFILE

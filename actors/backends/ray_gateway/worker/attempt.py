@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import json
 import os
 import signal
 import socket
 import stat
 import subprocess
-import sys
 import tarfile
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -25,16 +24,6 @@ from actors.backends.fork_server.failure import take_failure
 from actors.backends.job_files.regular_copies import copy_regularly
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.python import REASONS
-from actors.backends.python.environments.choice import (
-    THIN,
-    Environment,
-    Needs,
-    Step,
-    enter,
-    environment_of,
-    installer_variables,
-)
-from actors.backends.python.environments.interpreters import is_own_version
 from actors.backends.ray_gateway.wire import (
     INSTALLER,
     NOT_A_FILE,
@@ -44,35 +33,22 @@ from actors.backends.ray_gateway.wire import (
     Channel,
     Launch,
     Message,
-    Packages,
-    Python,
     cancel,
 )
-from actors.backends.ray_gateway.worker import RayFacts, cache_folder, own_packages, python_command
+from actors.backends.ray_gateway.worker import RayFacts
 from actors.backends.ray_gateway.worker.home import Home
 from actors.backends.ray_gateway.worker.memory import guard, weigh
+from actors.backends.ray_gateway.worker.preparation import CannotStart, Preparation
 from actors.backends.ray_gateway.worker.process import STREAMS, Process
 from actors.backends.ray_gateway.worker.ray_access import RayAccess
 from actors.backends.reports.notice_lines import marked_line
-from actors.core.python.variables import CONVERT
 from actors.core.supervisor.machine_variables import machine_variables
 from actors.core.supervisor.pools.ray_memory import Weight
 from actors.core.text.sizes import size_text
 from actors.folders.environments import moved_warnings
-from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
-from actors.model.notice import Notice
 
-_PYTHON_JOB: Final = "actors.backends.ray_gateway.worker.python_job"
-_NO_UV: Final = (
-    "the Ray worker needs uv to install a job's dependencies; run `pip install uv` on the workers, "
-    "or install the packages there and leave `dependencies` out"
-)
 _OUTPUT_CHECK_S: Final = 1.0
-
-
-class _CannotStart(Exception):
-    """Its arguments are a sentence with cause and remedy, and the reason that users see."""
 
 
 class Attempt:
@@ -113,7 +89,7 @@ class Attempt:
         try:
             try:
                 await self._prepare(given)
-            except _CannotStart as error:
+            except CannotStart as error:
                 self._report_end(_not_started(error))
             else:
                 await self._run_while_connected()
@@ -149,7 +125,7 @@ class Attempt:
             why = f"its files can't be written on the Ray worker: {error}"
             if is_full:
                 why += "; free some disk space"
-            raise _CannotStart(why, "files") from None
+            raise CannotStart(why, "files") from None
         self._environment |= self._home.variables
 
     async def _run_while_connected(self) -> None:
@@ -184,7 +160,7 @@ class Attempt:
             argv = await self._command()
             stdin = self._environment.get("JOBD_INPUT") if launch["stdin_input"] else None
             process = self._spawn(argv, self._environment, stdin or os.devnull)
-        except _CannotStart as error:
+        except CannotStart as error:
             self._report_end(self._cause or _not_started(error))
             return
         self._channel.post("started")
@@ -226,7 +202,7 @@ class Attempt:
 
     def _spawn(self, argv: list[str], environment: dict[str, str], stdin: str) -> Process:
         if self._cause:
-            raise _CannotStart("", "")
+            raise CannotStart("", "")
         cwd = str(self._home.cwd)
         try:
             self._process = Process(argv, environment, cwd, stdin, self._launch)
@@ -243,90 +219,25 @@ class Attempt:
                 )
         else:
             return self._process
-        raise _CannotStart(why, "")
+        raise CannotStart(why, "")
 
     async def _command(self) -> list[str]:
-        """Return the job's command, once its environment is installed."""
-        launch = self._launch
-        try:
-            if launch["python"]:
-                return await self._python(launch["python"])
-            if packages := launch.get("packages"):
-                environment, thin = await self._environment_for(packages), self._home.path / THIN
-                assert environment is not None, "a command never uses Ray's packages"
-                self._home.in_use.callback(os.close, environment.hold())
-                await self._take(environment.thin(thin))
-                self._environment = environment.activated(thin, self._environment)
-        except Broken:
-            raise
-        except (OSError, ValueError) as error:
-            why = f"the job's environment can't be created on the Ray worker: {error}"
-            raise _CannotStart(why, "install") from None
-        return launch["argv"]
+        home, say = self._home, partial(self._wrote, STDERR)
+        return await Preparation(
+            self._launch, self._environment, home.path, home.cwd, home.in_use, self._install, say
+        ).command()
 
-    async def _python(self, wanted: Python) -> list[str]:
-        job = [wanted, self._launch["secrets"], str(own_packages.folder())]
-        (self._home.path / "job.json").write_text(json.dumps(job))
-        if environment := await self._environment_for(wanted):
-            self._environment["PATH"] = environment.with_programs(self._environment["PATH"])
-        is_listed = any(each.startswith("msgspec") for each in wanted["dependencies"])
-        is_needed = CONVERT in self._environment and is_own_version(wanted["versions"])
-        if is_needed and not is_listed and not own_packages.has_msgspec():
-            installer = python_command(sys.executable, own_packages.__name__)
-            await self._install(installer, os.environ | installer_variables(self._environment))
-        self._environment["JOBD_IN_POOL"] = "1"
-        interpreter = environment.interpreter if environment else sys.executable
-        return [*python_command(interpreter, _PYTHON_JOB), str(self._home.path / "job.json")]
-
-    async def _environment_for(self, wanted: Packages) -> Environment | None:
-        """Return the job's environment once it is installed, or None if Ray's own will do."""
-        variables, is_command = {**os.environ, **self._environment}, not self._launch["python"]
-        cwd, folder = str(self._home.cwd), cache_folder("environments")
-        needs = Needs(
-            wanted["dependencies"],
-            wanted["versions"],
-            variables,
-            cwd,
-            is_command,
-            inherited=machine_variables(os.environ),
-            secrets=self._launch["secrets"],
-        )
-        installed = None
-        while (environment := environment_of(needs, folder)) and environment.path != installed:
-            if environment.use():
-                break
-            if not find_uv():
-                raise _CannotStart(_NO_UV, "install")
-            folder.mkdir(0o700, parents=True, exist_ok=True)
-            await self._take(environment.installation())
-            installed = environment.path
-        for note in enter(needs, environment):
-            line = marked_line(note) if isinstance(note, Notice) else f"jobd: {note}\n".encode()
-            await self._wrote(STDERR, line)
-        return environment
-
-    async def _take(self, step: Step) -> None:
-        command = python_command(sys.executable, step.module)
-        began = time.monotonic()
-        await self._install([*command, str(step.path), *step.arguments], step.variables)
-        if self._heard_at > began:  # a silent step has installed nothing
-            took_s = time.monotonic() - began
-            await self._wrote(STDERR, f"jobd: {step.outcome()} in {took_s:.1f}s\n".encode())
-
-    async def _install(self, installer: list[str], variables: dict[str, str]) -> None:
-        process = self._spawn(installer, variables, os.devnull)
+    async def _install(
+        self, argv: list[str], variables: dict[str, str]
+    ) -> tuple[int | None, bytes]:
+        process, self._last_output = self._spawn(argv, env, os.devnull), b""
         deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.stop, 0)
         try:
             await process.wait(lambda _, data: self._wrote(INSTALLER, data))
         finally:
             deadline.cancel()
             self._process = None
-        if process.code == -signal.SIGKILL:
-            why = f"the installation was killed, or took more than {PYTHON_INSTALL_S} s"
-            raise _CannotStart(why, "install")
-        if process.code:
-            last_line = self._last_output.decode(errors="replace").strip().rpartition("\n")[2]
-            raise _CannotStart(last_line, "install")
+        return process.code, self._last_output
 
     # -- while it runs
 
@@ -412,6 +323,6 @@ class Attempt:
             return str(error)
 
 
-def _not_started(error: _CannotStart) -> Message:
+def _not_started(error: CannotStart) -> Message:
     detail, obstacle = error.args
     return {"reason": "spawn", "detail": detail, "obstacle": obstacle}
