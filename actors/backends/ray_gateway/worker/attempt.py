@@ -230,7 +230,7 @@ class Attempt:
     async def _install(
         self, argv: list[str], variables: dict[str, str]
     ) -> tuple[int | None, bytes]:
-        process, self._last_output = self._spawn(argv, env, os.devnull), b""
+        process, self._last_output = self._spawn(argv, variables, os.devnull), b""
         deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.stop, 0)
         try:
             await process.wait(lambda _, data: self._wrote(INSTALLER, data))
