@@ -40,7 +40,7 @@ from actors.core.python.function_name import caller_of, function_of
 from actors.core.python.worker_settings import gpu_worker_kind
 from actors.core.supervisor.container_rules import IMAGE_BUILDS, NO_BUILDS
 from actors.core.supervisor.isolation import GET_HOST, ISOLATED_JOBS
-from actors.core.supervisor.pools.settings import KINDS
+from actors.core.supervisor.pools.kinds import unfit_for
 from actors.model.devices import NodeDevices
 from actors.model.gpu import GpuGrant, GpuWorker
 from actors.model.resources import Resources
@@ -180,8 +180,7 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
 
     def never_runs(self, spec: JobSpec) -> list[Reason]:
         """Return why a job would wait even if the pool were empty."""
-        if (kind := KINDS.get(self.kind)) is not None and spec.type not in kind.job_types:
-            text = f"the job has type {spec.type}, but {kind.description}; {kind.remedy(spec.type)}"
+        if text := unfit_for(self.kind, spec):
             return [Reason("type", text, True)]
         if spec.confined and self.kind != "kubernetes":
             text = f"the pool can't isolate jobs, so they need the scope host; {GET_HOST}"

@@ -1,7 +1,6 @@
 """Refuse the keys of a job that its pool can't honour, and drop those that are only hints.
 
-Only one kind of pool runs each type of job, so this needs no knowledge of the nodes' configuration.
-The named pool may be of another kind, so the messages speak of the type.
+This needs no knowledge of the nodes' configuration, so `supervisor/pools/kinds.py` has the rest.
 """
 
 from __future__ import annotations
@@ -17,7 +16,6 @@ from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
 from actors.core.supervisor.pools.kubernetes import uncollected_start, unkept_start
-from actors.core.supervisor.pools.settings import KINDS
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.notice import Notice
 
@@ -51,13 +49,15 @@ _HINTS: Final = {
     "idle": (f"`idle` has no effect, because {_NEW_PROCESS}", "remove it"),
     "reuse": (f"`reuse` has no effect, because {_NEW_PROCESS}", "remove it"),
 }
+_OF_PROGRAMS: Final = {
+    "user": "the pool chooses the user",
+    "volumes": "a volume stays on one node, so send the files, or on Ray use a dataset",
+}
 _REFUSED: Final = {
-    "ray": {
-        "user": "jobs run as the user of Ray's workers",
-        "volumes": "a volume stays on one node, so use a dataset",
-    },
-    "kubernetes": {
-        "build": f"for Kubernetes, {PUSH_INSTEAD}; for Ray, run a command with a `project`",
+    "command": _OF_PROGRAMS,
+    "python": _OF_PROGRAMS,
+    "container": {
+        "build": f"run a command with a `project`, or for Kubernetes, {PUSH_INSTEAD}",
         "devices": "a Pod gets devices from the plugins of its cluster",
         "limits": "a Pod can't set them",
         "network": "a Pod uses the network of its cluster",
@@ -121,18 +121,18 @@ def take_pool(written: Values, values: Values, type_: str, problems: Problems) -
         return
     for hint in ("preempt", "reuse", "idle_ms"):
         values.pop(hint, None)
-    kind = next((kind for kind, each in KINDS.items() if type_ in each.job_types), None)
-    if kind is None:
-        runs = ", and ".join(each.description for each in KINDS.values())
-        problems.add(("placement", "pool"), f"a job of type {type_} can't run in a pool: {runs}")
+    if type_ not in _REFUSED:
+        problems.add(
+            ("placement", "pool"), f"a job of type {type_} runs only on a node"
+        )
         return
     refusal = f"a {type_} job in a pool does not support"
-    for key, why in (_IN_ANY_POOL | _REFUSED[kind]).items():
+    for key, why in (_IN_ANY_POOL | _REFUSED[type_]).items():
         if _at(written, key) is not None and _at(written, key) is not False:
             problems.add(tuple(key.split(".")), f"{refusal} {key}: {why}")
-    if kind == "ray" and _at(written, "checkpoint.folder") and written.get("cwd"):
+    if type_ != "container" and _at(written, "checkpoint.folder") and written.get("cwd"):
         problems.add(("cwd",), f"{refusal} cwd with checkpoint.folder: JobD can't move that folder")
-    if kind == "kubernetes":
+    if type_ == "container":
         for key, text in _refused_in_pods(written):
             problems.add((key,), f"{refusal} {text}")
 

@@ -23,7 +23,7 @@ from actors.backends.job_supervisor.pools.ray.locator import (
     new_identity,
     password_of,
 )
-from actors.backends.job_supervisor.pools.ray.upload import packed
+from actors.backends.job_supervisor.pools.upload import packed
 from actors.backends.ray_gateway import CERTIFICATE
 from actors.backends.ray_gateway.wire import pinning
 from actors.core.supervisor.launch import InPool, Launch

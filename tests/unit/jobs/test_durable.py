@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.pools.ray.upload import packed
+from actors.backends.job_supervisor.pools.upload import packed
 from actors.core import job
 from actors.core.job.children.calls import record_call
 from actors.core.store.txn import Txn

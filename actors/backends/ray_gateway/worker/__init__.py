@@ -1,7 +1,11 @@
-"""The code that runs on a Ray worker: the task, and the keeper that runs attempts for it."""
+"""The code that runs on a Ray worker: the task, and the keeper that runs attempts for it.
+
+A Pod runs `in_pod.py`, which shares the preparation of environments with the keeper.
+"""
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -24,5 +28,5 @@ def python_command(interpreter: str, module: str) -> list[str]:
 
 
 def cache_folder(name: str) -> Path:
-    """Return a folder that all attempts on this machine share."""
-    return Path.home() / ".cache/jobd" / name
+    """Return a folder that all attempts on this machine share. A Pod has its own."""
+    return Path(os.environ.get("JOBD_CACHE") or Path.home() / ".cache/jobd", name)

@@ -32,6 +32,7 @@ class KubernetesSettings(Section, frozen=True, kw_only=True):
     context: str = ""
     in_cluster: bool = False
     namespace: str = ""
+    image: str = ""  # for commands and Python jobs
     sidecar_image: str = "busybox:1.37"
     pod_template: dict[str, Any] = {}
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from actors.core.text.sizes import size_text
 
+NO_MACHINE: Final = "no machine of the cluster has"  # a Pod waits for the same reason
 _NO_NODE: Final = "no Ray node has"  # the gateways of all releases say so
 
 
@@ -20,8 +21,8 @@ def why_waiting(demand: Mapping[str, float], nodes: Sequence[Mapping[str, float]
 
 
 def fits_no_machine(why: str) -> bool:
-    """Return whether a job with this result of `why_waiting` needs a larger machine."""
-    return why.startswith(_NO_NODE)
+    """Return whether a job that waits for this reason needs a larger machine."""
+    return why.startswith((_NO_NODE, NO_MACHINE))
 
 
 def _amount(name: str, amount: float) -> str:

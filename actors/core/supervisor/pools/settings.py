@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final, Literal, NamedTuple
+from typing import Literal
 
 from actors.core.supervisor.pools.credential import Credential
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
@@ -12,39 +12,6 @@ from actors.core.supervisor.pools.section import Section
 from actors.limits import POOL_SLOTS
 
 PoolKind = Literal["ray", "kubernetes"]
-
-
-class Kind(NamedTuple):
-    """An engine that can be a pool, and the types of job that it runs."""
-
-    title: str
-    job_types: tuple[str, ...]
-    conversion: tuple[str, str]  # another type, and how its jobs become fit for this kind
-
-    @property
-    def description(self) -> str:
-        """A clause that says what it runs."""
-        return f"{self.title} pools run {' and '.join(self.job_types)} jobs"
-
-    def remedy(self, job_type: str) -> str:
-        """Say what to do with a job whose type it doesn't run."""
-        converted, how = self.conversion
-        others = [kind.title for kind in KINDS.values() if job_type in kind.job_types]
-        return how if job_type == converted else " or a ".join(["use a node", *others]) + " pool"
-
-
-KINDS: Final[dict[str, Kind]] = {
-    "ray": Kind(
-        "Ray",
-        ("command", "python"),
-        ("container", "leave out the `image`, and get its packages from a `project`"),
-    ),
-    "kubernetes": Kind(
-        "Kubernetes",
-        ("container",),
-        ("command", "give it an `image`, and send its code in `files`"),
-    ),
-}
 
 
 class Largest(Section, frozen=True, kw_only=True):

@@ -7,7 +7,6 @@ import shlex
 from pathlib import Path
 from typing import Any, Final
 
-from actors.core.supervisor.pools.settings import KINDS
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import INVALID_SPEC, Failure
 from jobd.cli.base.screen_reads import if_available
@@ -34,7 +33,7 @@ def check_pool(client: Client, typed: TypedLine, spec: _Spec, resume: str | None
     name = spec["placement"]["pool"]
     pools = if_available(client, Ops.list_pools()).get("items", ())
     kind = next((pool["kind"] for pool in pools if pool["name"] == name), None)
-    has_line = kind in KINDS and spec.get("type") in ("command", "container")
+    has_line = spec.get("type") in ("command", "container")
     if kind is None or not has_line or not (cause := _cause(kind, spec)):
         return
     caveat = ""
@@ -46,7 +45,7 @@ def check_pool(client: Client, typed: TypedLine, spec: _Spec, resume: str | None
         caveat += f" That line leaves out {' and '.join(refused)}, which this pool refuses."
     advice = _on_kubernetes if kind == "kubernetes" else _on_ray
     raise Failure(
-        f"{name} is a {KINDS[kind].title} pool, which {cause}",
+        f"{name} is a {kind.title()} pool, which {cause}",
         remedy=advice(typed, spec) + caveat,
         exit_code=INVALID_SPEC,
     )
@@ -57,7 +56,7 @@ def _cause(kind: str, spec: _Spec) -> str:
         return "runs no containers"
     if kind == "ray":
         return "has no workspaces" if spec.get("workspace") else ""
-    is_pulled = spec.get("image") and not (spec.get("project") or spec.get("workspace"))
+    is_pulled = not (spec.get("build") or spec.get("workspace"))
     return "" if is_pulled else "runs only images from a registry, with the files that you send"
 
 

@@ -35,7 +35,7 @@ from typing import Final, NamedTuple
 from actors import limits
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.pools.copying import CopyError
-from actors.backends.job_supervisor.pools.kubernetes import outcome, signals
+from actors.backends.job_supervisor.pools.kubernetes import outcome, programs, signals
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
@@ -43,6 +43,7 @@ from actors.backends.job_supervisor.pools.kubernetes.log import UNREAD_END, LogC
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     Holder,
     Json,
+    awaits_files,
     may_use_copy,
     pod_manifest,
     secret_manifest,
@@ -57,9 +58,16 @@ from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
-from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, End, Events, Handover
+from actors.backends.job_supervisor.pools.port import (
+    CTRL_C_KILL,
+    PROGRESS_STREAM,
+    End,
+    Events,
+    Handover,
+)
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
+from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings, unkept_start
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.errors import JobdError
@@ -305,7 +313,7 @@ class PodAttempt:
         try:
             entries = self._entries()
             has_state = bool(self._launch.checkpoint)
-            if entries or has_state or self._launch.input_json is not None:
+            if awaits_files(self._launch, entries):
                 self._wait_for("its input and files are being copied into its Pod")
                 state = await asyncio.to_thread(state_for_pod, self._handover) if has_state else ()
                 copying = self._transfers.copy_in(pod, self._launch, entries, state)
@@ -424,15 +432,16 @@ class PodAttempt:
             failed = self._pulls.failure(pod, time.monotonic())
             return failed.end if failed else outcome.obstacle(pod) or _LOOK_S
         cause = state_error = output_error = ""
+        output, launch = Path(self._handover.directory, "output"), self._launch
         if sidecar.running and self._state is not None:
             state_error = await self._state.fetch_last()
         if sidecar.running:
-            output = Path(self._handover.directory, "output")
             try:
-                cause = await self._transfers.fetch_result(pod, self._launch, output)
+                cause = await self._transfers.fetch_result(pod, launch, output)
+                launch = programs.with_result_files(launch, output)
             except (CopyError, OSError) as error:
                 output_error = _uncopied("output", error)
-        has_unmatched, artifacts_error = await self._fetch_artifacts(pod)
+        has_unmatched, artifacts_error = await self._fetch_artifacts(pod, launch)
         await self._finish_log()
         problem = state_error or output_error or artifacts_error
         if problem and sidecar.running and (pause_s := self._pause_after(pod, problem)):
@@ -443,20 +452,20 @@ class PodAttempt:
         has_terms = await self._folder.fetch(
             pod, was_stopped=bool(cause), has_unmatched=has_unmatched
         )
-        return end._replace(
+        return programs.with_failure(end, launch, output)._replace(
             artifacts_error=artifacts_error,
             has_folder_terms=has_terms,
             skipped_caches=self._folder.skipped_caches,
         )
 
-    async def _fetch_artifacts(self, pod: Pod) -> tuple[bool, str]:
+    async def _fetch_artifacts(self, pod: Pod, launch: Launch) -> tuple[bool, str]:
         """Return whether a pattern has no match, and why the artifacts can't be fetched."""
-        if (work := self._launch.work) is None or not (work.artifacts or work.changes):
+        if (work := launch.work) is None or not (work.artifacts or work.changes):
             return False, ""
         try:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
-            all_match = await self._transfers.fetch_artifacts(pod, self._launch)
+            all_match = await self._transfers.fetch_artifacts(pod, launch)
         except (CopyError, OSError) as error:
             return False, _uncopied("artifacts", error)
         return not all_match, ""
@@ -487,6 +496,10 @@ class PodAttempt:
         elif self._seen is None and not self._may_create:
             self._cluster.events.noted(self._key, UNREAD_END)
         end = self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
+        if end.obstacle == "install" and pod is not None:
+            with suppress(PoolError, RejectedError):
+                log = await self._cluster.pods.installer_log(pod)
+                self._cluster.events.wrote(self._key, 0, PROGRESS_STREAM, log)
         if self._started_at is not None:
             ran_s = self._cluster.api.now() - self._started_at
             end = end._replace(has_folder_terms=self._folder.lose(ran_s))

@@ -22,12 +22,13 @@ import msgspec
 
 from actors import limits
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
-from actors.backends.job_supervisor.pools.kubernetes import script
+from actors.backends.job_supervisor.pools.kubernetes import programs, script
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     EPOCH_ANNOTATION,
     FAILED_PULL_ANNOTATION,
     GATE,
     INIT,
+    INSTALL,
     JOB,
     KEY_ANNOTATION,
     POOL_LABEL,
@@ -131,7 +132,7 @@ def pod_manifest(
     if lenders and all(each["mountPath"] != _USERS for each in job["volumeMounts"]):
         target = _USERS if _is_rootless(user) else script.USERS_LINK
         job["volumeMounts"].append(_mount(target, script.USERS))
-    waits = "yes" if entries or launch.checkpoint or launch.input_json is not None else ""
+    waits = "yes" if awaits_files(launch, entries) else ""
     stays = _stays_for_files(launch)
     prepare = script.command("prepare", waits, stays, text)
     init = helper | {"name": INIT, "command": _literal(prepare)}
@@ -144,6 +145,8 @@ def pod_manifest(
     if lenders:  # the job's container has just pulled, and must not run without its sidecar
         guard[_POLICY] = policy or "IfNotPresent"
     spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
+    if programs.needs_installation(launch):
+        spec["initContainers"].append(_installer(job))
     spec["containers"] = [job | redirected, guard]
     remarks = {
         WRITTEN_FILES_ANNOTATION: stays and "true",
@@ -152,6 +155,22 @@ def pod_manifest(
     }
     metadata = _merged(template["metadata"], _metadata(holder, key, container, remarks))
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def awaits_files(launch: Launch, entries: Sequence[FileEntry]) -> bool:
+    """Return whether JobD has to copy anything into a Pod before its job starts."""
+    has_input = launch.input_json is not None
+    return bool(entries or launch.checkpoint or has_input or programs.needs_installation(launch))
+
+
+def _installer(job: Json) -> Json:
+    """Return the init container that prepares the job's environment, with all that the job has."""
+    shared = {field: job[field] for field in job if not field.endswith(("lifecycle", "Probe"))}
+    return shared | {
+        "name": INSTALL,
+        "command": _literal(("sh", "-c", programs.INSTALLATION)),
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    }
 
 
 def _metadata(holder: Holder, key: str, container: Container, remarks: Json) -> Json:

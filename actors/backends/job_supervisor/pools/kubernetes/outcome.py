@@ -16,6 +16,7 @@ from typing import Final
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     INIT,
+    INSTALL,
     JOB,
     SIDECAR,
     TOOLS,
@@ -24,6 +25,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 from actors.backends.job_supervisor.pools.port import End
 from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.pools.ray_waits import NO_MACHINE
 from actors.core.supervisor.supervisor_protocol import LOST_PROCESS
 from actors.core.text.sizes import size_text
 
@@ -39,6 +41,10 @@ _OWN_STORAGE: Final = re.compile(
 )
 _ALLOWED_USER: Final = re.compile(r"runAsUser: Invalid value: \d+: must be in the ranges: \[(\d+)")
 _UNUSED_QUOTA: Final = re.compile(r"used: (\S+?=0,)+ limited: ")
+# The scheduler finds preemption "not helpful" on a machine that would be too small even if empty.
+_NO_SUCH_GPU: Final = re.compile(
+    r"0/(\d+) .* \1 Insufficient nvidia.com/gpu\b.* \1 Preemption is not helpful.*", re.DOTALL
+)
 _UNKNOWN_ENDS: Final = ("ContainerStatusUnknown", "Unknown")
 _START_ERRORS: Final = ("StartError", "ContainerCannotRun")
 _UNREPORTED_S: Final = 30.0  # after the grace period of a deletion, its node counts as lost
@@ -50,7 +56,13 @@ def waiting_text(pod: Pod) -> str:
         unscheduled = pod.condition("PodScheduled", "False")
         if unscheduled is None or pod.is_gated or not unscheduled.message:
             return "its Pod is waiting for the scheduler"
+        if _NO_SUCH_GPU.fullmatch(unscheduled.message):
+            return (
+                f"{NO_MACHINE} its GPUs; waiting for one to join, or for an autoscaler to add it"
+            )
         return f"its Pod can't be scheduled yet: {unscheduled.message}"
+    if pod.container(INSTALL).state.running:
+        return f"its environment is being installed on {pod.spec.node_name}"
     messages = (each.state.waiting.message for each in pod.status.containers if each.state.waiting)
     starting = f"its Pod is starting on {pod.spec.node_name}"
     return ": ".join(filter(None, (starting, next(filter(None, messages), ""))))
@@ -114,6 +126,8 @@ def _unstarted_sidecar(pod: Pod) -> End | None:
 
 
 def _helper_failure(name: str, why: str) -> End:
+    if name == INSTALL:
+        return End("spawn", why, obstacle="install")
     remedy = "check the pool's `sidecar_image` and `pod_template`"
     return End("spawn", f"the container {name} has failed: {why}; {remedy}")
 
@@ -163,6 +177,8 @@ def loss(pod: Pod | None, *, is_gone: bool = False) -> End:
         ended = container.state.terminated
         if is_blocked and ended and ended.exit_code and ended.reason not in _UNKNOWN_ENDS:
             why = ended.message.strip() or f"exit code {ended.exit_code}"
+            if (container.name, ended.reason) == (INSTALL, "OOMKilled"):
+                why = "the installation needs more memory than the job has; raise `memory`"
             return _helper_failure(container.name, why)
     return End("lost", "its Pod's node was restarted, or its sidecar was killed")
 

@@ -12,7 +12,8 @@ PODS: Final = "/api/v1/namespaces/{}/pods"
 JOB: Final = "job"  # the containers
 SIDECAR: Final = "jobd"
 INIT: Final = "jobd-init"
-TOOLS: Final = "jobd-tools"  # only if the other two run in the job's image
+INSTALL: Final = "jobd-install"  # only if a command or a Python job needs an environment
+TOOLS: Final = "jobd-tools"  # only if JobD's other two run in the job's image
 
 GATE: Final = "jobd/release"  # keeps the scheduler away from a new Pod
 POOL_LABEL: Final = "jobd/pool"

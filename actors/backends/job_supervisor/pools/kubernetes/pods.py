@@ -7,11 +7,12 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.job_supervisor.pools.kubernetes.api import Api
+from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder, Json
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     GATE,
+    INSTALL,
     PODS,
     POOL_LABEL,
     Fields,
@@ -19,6 +20,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 
 _WATCH_S: Final = 15  # the server then ends the watch, which shows that the connection is alive
+_INSTALLER_LINES: Final = "1000"
 _PAGE: Final = "500"
 
 
@@ -144,6 +146,12 @@ class Pods:
                 raise
             return error.status == 404
         return True
+
+    async def installer_log(self, pod: Pod) -> bytes:
+        """Return the end of the output of a Pod's installation."""
+        log, query = bytearray(), {"container": INSTALL, "tailLines": _INSTALLER_LINES}
+        await self._api.stream(f"{pod.path}/log", query, RESPONSE_S, log.extend)
+        return bytes(log)
 
     async def warning(self, pod: Pod) -> str:
         """Return the newest warning about a Pod. A kubelet reports some problems only as events."""

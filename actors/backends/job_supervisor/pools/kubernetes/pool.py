@@ -20,6 +20,7 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder
 from actors.backends.job_supervisor.pools.kubernetes.outcome import is_overdue
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
+from actors.backends.job_supervisor.pools.kubernetes.programs import as_container
 from actors.backends.job_supervisor.pools.kubernetes.quota import QuotaQueue
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.port import Events, Handover, working_for
@@ -185,7 +186,7 @@ class _Holder:
     def attach(self, handover: Handover) -> None:
         """Start the task of an attempt. It is kept until `forget`, so repetitions are ignored."""
         if handover.key not in self._attempts:
-            attempt = PodAttempt(self._cluster, handover)
+            attempt = PodAttempt(self._cluster, as_container(handover, self._cluster.settings))
             if (pod := self._cluster.pods.by_key.get(handover.key)) is not None:
                 attempt.see(pod, "")
             self._attempts[handover.key] = attempt, self._spawn(self._follow(handover.key, attempt))

@@ -13,6 +13,7 @@ from actors import limits
 from actors.backends.job_supervisor.containers.problems import cannot
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     INIT,
+    INSTALL,
     JOB,
     SIDECAR,
     TOOLS,
@@ -65,7 +66,7 @@ class Pulls:
         if container.name in ((TOOLS,) if pod.container(TOOLS).name else (INIT, SIDECAR)):
             return FailedPull(_without_sidecar(self._cause))
         if report.reason in _FAILURES:
-            cause = self._cause if container.name in (INIT, JOB) else ""
+            cause = self._cause if container.name in (INIT, INSTALL, JOB) else ""
             return FailedPull(_without_image(container.image, self._cause), cause)
         if report.reason == _NO_COPY and pod.failed_pull:
             return FailedPull(_without_image(container.image, pod.failed_pull))

@@ -25,7 +25,7 @@ name_user() {
 
 prepare() { # WAITS STAYS REDIRECT_SCRIPT
     umask 0
-    mkdir -p $ROOT/jobd && : >$ROOT/jobd/output || exit
+    mkdir -p $ROOT/jobd/work && : >$ROOT/jobd/output || exit
     [ -z "$3" ] || printf '%s\n' "$3" >$ROOT/jobd/.redirect.sh || exit
     name_user
     mkdir -p $LOG && mkfifo $TOP/pipe && ln $TOP/pipe $ROOT/jobd/.log

@@ -19,6 +19,7 @@ from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
+from actors.backends.job_supervisor.pools.kubernetes.programs import runner_files
 from actors.backends.job_supervisor.pools.kubernetes.script import (
     INPUT,
     ROOT,
@@ -61,11 +62,13 @@ class Transfers:
         self, pod: Pod, launch: Launch, entries: list[FileEntry], state: Sequence[StateFile] = ()
     ) -> None:
         """Deliver the input and the files, so that the job starts. Raises CopyError, JobdError."""
-        given = launch.input_json
-        head = b""
-        if given is not None:
-            header = tar_header(FileEntry(INPUT, "file", size_bytes=len(given)), prefix=ROOT)
-            head = header + given + tar_padding(len(given))
+        given = await asyncio.to_thread(runner_files, launch)
+        if launch.input_json is not None:
+            given[INPUT] = launch.input_json
+        head = []
+        for path, data in given.items():
+            header = tar_header(FileEntry(path, "file", size_bytes=len(data)), prefix=ROOT)
+            head += [header, data, tar_padding(len(data))]
         members = [replace(entry, path=ROOT + entry.path) for entry in entries]
         members += [e for e in members if e.kind == "directory" and e.modified_ns]  # for its time
         for path in mount_points(launch):  # or only root could write to their folders
@@ -73,11 +76,11 @@ class Transfers:
             members += [FileEntry(f"{ROOT}{CONTAINER_WORK}/{each}", "directory") for each in above]
         members += [FileEntry("unsaved", "file")] if launch.checkpoint else []
         members.append(FileEntry("complete", "file"))
-        size = len(head) + tar_size(members) + sum(each.archived_bytes for each in state)
+        size = sum(map(len, head)) + tar_size(members) + sum(each.archived_bytes for each in state)
 
         def unpack() -> Awaitable[str]:
             archive = archive_of(launch.work or _NO_WORK, members, world_writable=True)
-            stdin = chain([head], state_pieces(state), archive)
+            stdin = chain(head, state_pieces(state), archive)
             return self._run(pod, ("unpack", size), stdin=stdin, is_long=True)
 
         await repeated(unpack)

@@ -16,6 +16,7 @@ from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.job_supervisor.pools.ray.state_upload import SHARED, StateUpload
+from actors.backends.job_supervisor.pools.upload import program_of
 from actors.backends.job_supervisor.spool import attempt_of
 from actors.backends.job_supervisor.work_files import archive_of, entries_of
 from actors.backends.ray_gateway import wire
@@ -38,19 +39,14 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
     digest = hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else ""
     pool = launch.pool or InPool()
     secrets = launch.secrets.by_variable
-    python = msgspec.structs.asdict(launch.python) if launch.python is not None else None
-    packages = None if launch.packages is None else msgspec.structs.asdict(launch.packages)
     datasets = [cast("wire.Dataset", msgspec.structs.asdict(dataset)) for dataset in pool.datasets]
     folder = attempt_of(Path(launch.folder or launch.checkpoint).parent.name) or key
     files, state = digest, None
     if launch.checkpoint:  # saved state belongs to one attempt
         files, state = f"state of {key}", _state(handover, pool)
     return {
-        "argv": list(launch.argv),
-        "packages": cast("wire.Packages | None", packages),
-        "python": cast("wire.Python | None", python),
+        **program_of(launch),
         "environment": JOB_DEFAULTS | secrets | launch.environment | {"JOBD_ATTEMPT_KEY": key},
-        "secrets": list(secrets),
         "cwd": launch.cwd,
         "umask": launch.umask,
         "rlimits": rlimits_set,

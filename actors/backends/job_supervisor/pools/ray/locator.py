@@ -16,7 +16,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard, Problem, RayJob
-from actors.backends.job_supervisor.pools.ray.upload import packed, release
+from actors.backends.job_supervisor.pools.upload import packed, release
 from actors.backends.ray_gateway import CERTIFICATE, PASSWORD_DIGEST, PRIVATE_KEY
 from actors.backends.ray_gateway.wire import pinning
 from actors.backends.security.certificates import new_self_signed

@@ -1,4 +1,4 @@
-"""Pack JobD and its client's packages for a Ray cluster, with the identity of a new gateway."""
+"""Pack JobD and its client's packages for a Ray cluster or a Pod, and describe a job to them."""
 
 from __future__ import annotations
 
@@ -11,10 +11,14 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
+from typing import cast
+
+from msgspec.structs import asdict
 
 from actors.backends.python.install import CLIENT_PACKAGES
-from actors.backends.ray_gateway import PACKAGES, ROOT
+from actors.backends.ray_gateway import PACKAGES, ROOT, wire
 from actors.core.python.distributions import own_metadata
+from actors.core.supervisor.launch import Launch
 
 
 def _own_files() -> Iterator[tuple[str, bytes]]:
@@ -53,10 +57,20 @@ def release() -> str:
     return _code()[0]
 
 
-def packed(identity: Mapping[str, str]) -> bytes:
+def packed(further: Mapping[str, str]) -> bytes:
     """Return a zip archive of the code and of these further files."""
     archive = io.BytesIO(_code()[1])
     with zipfile.ZipFile(archive, "a") as files:
-        for name, text in identity.items():
+        for name, text in further.items():
             files.writestr(name, text)
     return archive.getvalue()
+
+
+def program_of(launch: Launch) -> wire.Program:
+    """Return what `Preparation` has to know of a job."""
+    return {
+        "argv": list(launch.argv),
+        "packages": cast("wire.Packages | None", launch.packages and asdict(launch.packages)),
+        "python": cast("wire.Python | None", launch.python and asdict(launch.python)),
+        "secrets": list(launch.secrets.by_variable),
+    }
