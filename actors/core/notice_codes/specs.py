@@ -105,6 +105,7 @@ REFUSALS: Final[dict[str, str]] = {
         "A schedule, a trigger or a hook can't start its pipeline, because a required input has "
         "no default."
     ),
+    "path_not_in_pod": "A command for Kubernetes names the current folder by its absolute path.",
     "pattern_in_filter": "A filter's value looks like a pattern, but filters compare exactly.",
     "replaced_work": (
         "A submitted spec would replace a definition with another command or input, or a script "

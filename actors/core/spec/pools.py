@@ -122,9 +122,7 @@ def take_pool(written: Values, values: Values, type_: str, problems: Problems) -
     for hint in ("preempt", "reuse", "idle_ms"):
         values.pop(hint, None)
     if type_ not in _REFUSED:
-        problems.add(
-            ("placement", "pool"), f"a job of type {type_} runs only on a node"
-        )
+        problems.add(("placement", "pool"), f"a job of type {type_} runs only on a node")
         return
     refusal = f"a {type_} job in a pool does not support"
     for key, why in (_IN_ANY_POOL | _REFUSED[type_]).items():

@@ -15,11 +15,13 @@ _FLAGS: Final = {
     "code": ("--code",),
     "files": ("--send", "--dataset", "--from-job"),
     "input": ("--input",),
+    "isolated": ("--isolated",),
     "module": ("--module",),
     "name": ("--name",),
     "notify": ("--notify",),
     "placement.node": ("--node",),
     "placement.pool": ("--pool",),
+    "ports": ("-p",),
     "preempt": ("--preempt",),
     "project": ("--project",),
     "resources.cpu": ("--cpu",),
@@ -27,6 +29,8 @@ _FLAGS: Final = {
     "resources.gpu.memory": ("--gpu-memory",),
     "resources.memory": ("--memory",),
     "trigger.event": ("--on-event",),
+    "user": ("--user",),
+    "volumes": ("-v",),
 }
 _OF_COMMAND: Final = ("cmd", "args", "shell", "command", "module", "code", "name", "files")
 

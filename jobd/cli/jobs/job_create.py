@@ -167,7 +167,7 @@ def _start(
     spec = typed.spec
     if session.use and not (request.resume or _values(spec).get("workspace")):
         raise Failure("--use works only with --workspace or --resume", exit_code=USAGE)
-    _check_pool(session.client, request, typed)
+    _check_pool(session.client, typed)
     if volumes := [*options["volumes"], *options["docker_keys"].get("volumes", ())]:
         placement = {"node": options["node"], "pool": options["pool"]}
         warn_of_local_volumes(session, {"volumes": volumes, "placement": placement})
@@ -246,11 +246,11 @@ def _submit(
         raise
 
 
-def _check_pool(client: Client, request: Request, typed: TypedLine) -> None:
+def _check_pool(client: Client, typed: TypedLine) -> None:
     if isinstance(spec := typed.spec, dict) and (spec.get("placement") or {}).get("pool"):
         from jobd.cli.jobs.advice.pool_line import check_pool
 
-        check_pool(client, typed, spec, request.resume)
+        check_pool(client, typed, spec)
 
 
 def _warnings_of(

@@ -4,30 +4,12 @@ import re
 
 TRAIN = "-- python train.py"
 KUBERNETES = {
-    "a workspace": (
-        f"--gpu 1 --workspace . --get model/ {TRAIN}",
-        f"--image IMAGE --send . --gpu 1 --get model/ {TRAIN}",
-    ),
-    "a project": (f"--project . --extra gpu {TRAIN}", f"--image IMAGE --send . {TRAIN}"),
-    "a project and an image": (f"--project . --image x {TRAIN}", f"--send . --image x {TRAIN}"),
-    "a workspace and an image": (
-        f"--workspace . --image x --resumable {TRAIN}",
-        f"--send . --image x --resumable {TRAIN}",
-    ),
-    "a project in another folder": (
-        f"--project sub {TRAIN}",
-        f"""--image IMAGE --set 'files=[{{"source": "sub", "target": "."}}]' {TRAIN}""",
-    ),
-    "a plain command": (f"--send train.py {TRAIN}", f"--image IMAGE --send train.py {TRAIN}"),
-    "an unsent script": (TRAIN, f"--image IMAGE --send train.py {TRAIN}"),
-    "a shell": ("'python train.py | cat'", "--image IMAGE --send train.py 'python train.py | cat'"),
-    "a build": (
-        "--build . --build-arg V=1 --get model/",
-        "--image IMAGE --send . --get model/",
-    ),
+    "a build": ("--build . --build-arg V=1 --get model/", "--image IMAGE --get model/"),
+    "a port": (f"--image x --send . -p 80 {TRAIN}", f"--image x --send . {TRAIN}"),
+    "a volume": (f"--project . -v cache:cache {TRAIN}", f"--project . {TRAIN}"),
+    "a dataset": (f"--send . --dataset words --isolated {TRAIN}", f"--send . {TRAIN}"),
 }
 RAY = {
-    "a workspace": (f"--workspace . --gpu 1 {TRAIN}", f"--project . --gpu 1 {TRAIN}"),
     "a build": (f"--build . --get model/ {TRAIN}", f"--project . --get model/ {TRAIN}"),
     "a build without a command": ("--build .", "--project . -- COMMAND"),
     "an image": (f"--image x --send . {TRAIN}", f"--project . {TRAIN}"),

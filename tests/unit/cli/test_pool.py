@@ -73,7 +73,7 @@ def test_work_that_a_known_pool_can_never_run_is_refused(served, jobctl, tmp_pat
     for spec in (step, step | {"trigger": {"every": "1h"}}, {"jobs": {"a": step}}):
         (file := tmp_path / "spec.json").write_text(json.dumps(spec | {"name": "j"}))
         applied = jobctl("apply", "-f", str(file))
-        assert (applied.code != 0, "Ray pools run command and" in applied.err) == (True, True)
+        assert (applied.code != 0, "Ray runs no containers" in applied.err) == (True, True)
 
 
 def test_the_gpus_of_nodes_do_not_matter_in_a_pool(served, jobctl):

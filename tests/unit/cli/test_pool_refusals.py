@@ -46,11 +46,9 @@ def test_the_printed_line_is_accepted(served, jobctl, kind, typed, better):
 @pytest.mark.parametrize(
     ("kind", "flags"),
     [
-        ("kubernetes", "--project . --isolated"),
-        ("kubernetes", "--project . --dataset words"),
         ("kubernetes", "--build . -v cache:/cache"),
         ("kubernetes", "--build . -p 80"),
-        ("ray", "--workspace . --isolated"),
+        ("ray", "--build . -p 80"),
     ],
 )
 def test_the_line_leaves_out_and_names_the_flags_that_a_pool_refuses(served, jobctl, kind, flags):
@@ -73,40 +71,36 @@ def test_a_build_is_refused_with_the_line_that_pushes_its_image(served, jobctl):
     assert "`docker build --push -t IMAGE -f sub/Other --target gpu --build-arg V=1 sub && " in said
 
 
-@pytest.mark.parametrize("kind", ["ray", "kubernetes"])
-def test_a_workspaces_run_continues_from_its_artifacts(served, jobctl, kind):
-    served.node.pools["big"] = replace(BIG, kind=kind)
-    flags = shlex.split(f"--name train --gpu 1 --workspace . --get model/ {TRAIN}")
-    jobctl("cancel", jobctl("run", "-d", *flags, code=0).text.strip(), code=0)
-    line = printed_line(jobctl("run", "--pool", "big", "--resume", "train", "--project", "."))
-    assert "--resume " not in line
-    assert re.search(f"--from-job \\w+ --gpu 1 --get model/ .*{TRAIN}$", line)
+def test_a_command_that_names_this_folder_is_refused_for_a_pod(served, jobctl):
+    served.node.pools["big"] = replace(BIG, kind="kubernetes")
+    backup = ("backup", "--cron", "0 3 * * *", "--", "tar", "-czf", "b", "-C", Path.cwd(), "sub")
+    said = " ".join(jobctl("job", "create", "--pool", "big", *backup).err.split())
+    assert "but in no Pod" in said and "path_not_in_pod" in said
+    jobctl("get", "backup", code=66)
+    (line,) = re.findall(r"`jobctl (job create [^`]*)`", said)
+    assert "--pool" not in line
+    jobctl("job", "create", "--pool", "big", "--set=ignore=[path_not_in_pod]", *backup, code=0)
 
 
-@pytest.mark.parametrize(("get", "is_told"), [((), True), (("--get", "model/"), False)])
-def test_a_line_that_cannot_continue_a_workspaces_run_says_so(served, jobctl, get, is_told):
-    served.node.pools["big"] = replace(BIG, kind="ray")
-    made = jobctl("run", "-d", "--name", "train", "--workspace", ".", *get, "--", "true", code=0)
-    jobctl("cancel", made.text.strip(), code=0)
-    said = " ".join(jobctl("run", "--pool", "big", "--resume", "train").err.split())
-    assert ("starts from scratch" in said) is is_told
+def test_a_refusal_names_the_flag_that_you_typed(served, jobctl):
+    served.node.pools["big"] = replace(BIG, kind="")
+    said = jobctl("run", "--pool", "big", "-v", "cache:cache", "--", "true").err
+    assert "-v: " in said and "$." not in said
 
 
 @pytest.mark.parametrize(
     ("kind", "keys", "advice"),
     [
-        ("kubernetes", {"type": "python", "code": "1"}, "use a node or a Ray pool"),
-        ("kubernetes", {"shell": "date"}, "give it an `image`, and send its code in `files`"),
+        ("kubernetes", {"shell": "date", "limits": {"nofile": 99}}, "leave them out"),
         (
             "kubernetes",
             {"type": "container", "image": "x", "project": "."},
             "or in `files` (--send) instead",
         ),
-        ("kubernetes", {"shell": "date", "workspace": "."}, "leave out the pool"),
         (
             "ray",
             {"type": "container", "image": "x"},
-            "leave out the `image`, and get its packages from a `project`",
+            "leave out `image`, and get its packages from a `project`",
         ),
     ],
 )

@@ -114,7 +114,7 @@ def test_the_counts_and_the_reasons_for_waiting_survive_a_new_link(fault):
         ({"resources": Resources(4001)}, "needs 4.001 cpu, but the pool's `largest` allows 4"),
         ({"resources": Resources(0, 2 * GIB)}, "needs 2048 MiB memory, but"),
         ({"gpu": GpuRequest(1)}, "needs 1 GPU, but the pool's `largest` allows 0"),
-        ({"type": "container"}, "has type container, but Ray pools run command and python jobs"),
+        ({"type": "container"}, "Ray runs no containers"),
     ],
 )
 def test_a_job_that_can_never_run_stays_queued_and_delays_no_other(spec, why):

@@ -146,7 +146,7 @@ def test_the_manual_lists_every_key_that_a_pool_refuses_or_does_not_follow():
 
 
 def test_javascript_and_broadcasts_run_only_on_nodes():
-    with pytest.raises(InvalidSpec, match="a job of type js can't run in a pool"):
+    with pytest.raises(InvalidSpec, match="a job of type js runs only on a node"):
         parsed({"name": "j", "type": "js", "code": "1", "placement": {"pool": "big"}})
     with pytest.raises(InvalidSpec, match="a broadcast does not support placement"):
         parsed(COMMAND, parse_broadcast)

@@ -139,6 +139,7 @@ ROWS = {
         LISTED | {"src/a.py": ""}, {"type": "python", "project": ".", "module": "a.py", "code": "1"}
     ),
     "outdated_code": Elsewhere(PYTHON, "integration/python/test_snapshots.py"),
+    "path_not_in_pod": Elsewhere(JOBCTL, "unit/cli/test_pool_refusals.py"),
     "program_not_sent": Sent(
         {"../tool.sh": program("true")}, COMMAND | {"cmd": "../tool.sh"}, in_python=False
     ),

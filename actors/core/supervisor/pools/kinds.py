@@ -8,9 +8,7 @@ from actors.model.spec import JobSpec, Limits
 def unfit_for(kind: str, spec: JobSpec) -> str:
     """Return why a kind of pool can't run a job, with the remedy, or ""."""
     if kind == "ray" and spec.type == "container":
-        return (
-            "Ray runs no containers; leave out `image`, and get its packages from a `project`"
-        )
+        return "Ray runs no containers; leave out `image`, and get its packages from a `project`"
     if kind == "kubernetes" and spec.datasets:
         return "a Pod gets no datasets; add a volume with the data to the pool's pod_template"
     if kind == "kubernetes" and spec.limits != Limits():

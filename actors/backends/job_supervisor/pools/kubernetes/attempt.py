@@ -67,7 +67,6 @@ from actors.backends.job_supervisor.pools.port import (
 )
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings, unkept_start
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.errors import JobdError
@@ -432,16 +431,16 @@ class PodAttempt:
             failed = self._pulls.failure(pod, time.monotonic())
             return failed.end if failed else outcome.obstacle(pod) or _LOOK_S
         cause = state_error = output_error = ""
-        output, launch = Path(self._handover.directory, "output"), self._launch
+        output = Path(self._handover.directory, "output")
         if sidecar.running and self._state is not None:
             state_error = await self._state.fetch_last()
         if sidecar.running:
             try:
-                cause = await self._transfers.fetch_result(pod, launch, output)
-                launch = programs.with_result_files(launch, output)
+                cause = await self._transfers.fetch_result(pod, self._launch, output)
+                self._launch = programs.with_result_files(self._launch, output)
             except (CopyError, OSError) as error:
                 output_error = _uncopied("output", error)
-        has_unmatched, artifacts_error = await self._fetch_artifacts(pod, launch)
+        has_unmatched, artifacts_error = await self._fetch_artifacts(pod)
         await self._finish_log()
         problem = state_error or output_error or artifacts_error
         if problem and sidecar.running and (pause_s := self._pause_after(pod, problem)):
@@ -452,20 +451,20 @@ class PodAttempt:
         has_terms = await self._folder.fetch(
             pod, was_stopped=bool(cause), has_unmatched=has_unmatched
         )
-        return programs.with_failure(end, launch, output)._replace(
+        return programs.with_failure(end, self._launch, output)._replace(
             artifacts_error=artifacts_error,
             has_folder_terms=has_terms,
             skipped_caches=self._folder.skipped_caches,
         )
 
-    async def _fetch_artifacts(self, pod: Pod, launch: Launch) -> tuple[bool, str]:
+    async def _fetch_artifacts(self, pod: Pod) -> tuple[bool, str]:
         """Return whether a pattern has no match, and why the artifacts can't be fetched."""
-        if (work := launch.work) is None or not (work.artifacts or work.changes):
+        if (work := self._launch.work) is None or not (work.artifacts or work.changes):
             return False, ""
         try:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
-            all_match = await self._transfers.fetch_artifacts(pod, launch)
+            all_match = await self._transfers.fetch_artifacts(pod, self._launch)
         except (CopyError, OSError) as error:
             return False, _uncopied("artifacts", error)
         return not all_match, ""

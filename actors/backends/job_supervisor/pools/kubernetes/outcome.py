@@ -57,9 +57,7 @@ def waiting_text(pod: Pod) -> str:
         if unscheduled is None or pod.is_gated or not unscheduled.message:
             return "its Pod is waiting for the scheduler"
         if _NO_SUCH_GPU.fullmatch(unscheduled.message):
-            return (
-                f"{NO_MACHINE} its GPUs; waiting for one to join, or for an autoscaler to add it"
-            )
+            return f"{NO_MACHINE} its GPUs; waiting for one to join, or for an autoscaler to add it"
         return f"its Pod can't be scheduled yet: {unscheduled.message}"
     if pod.container(INSTALL).state.running:
         return f"its environment is being installed on {pod.spec.node_name}"

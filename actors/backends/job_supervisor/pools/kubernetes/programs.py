@@ -9,7 +9,6 @@ from __future__ import annotations
 import gzip
 import json
 import posixpath
-from contextlib import suppress
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
@@ -121,9 +120,9 @@ def with_result_files(launch: Launch, output: Path) -> Launch:
     if not (directory and output.is_file() and FILE.encode() in output.read_bytes()):
         return launch
     work = launch.work or Work(directory=directory, chunks="", has_volume=True, first_folder="")
-    with suppress(FileExistsError):
-        Path(work.directory).mkdir(PASSABLE, parents=True)
-    return replace(launch, work=replace(work, artifacts=(*work.artifacts, RESULT_FILES)))
+    Path(work.directory).mkdir(PASSABLE, parents=True, exist_ok=True)
+    patterns = tuple(dict.fromkeys((*work.artifacts, RESULT_FILES)))  # a fetch may be repeated
+    return replace(launch, work=replace(work, artifacts=patterns))
 
 
 def with_failure(end: End, launch: Launch, output: Path) -> End:
