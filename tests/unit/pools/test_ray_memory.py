@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+
 from actors.core.supervisor.pools.ray_memory import (
     RAY_DEFAULTS,
     Weighing,
@@ -61,3 +64,23 @@ def weighed(own_bytes=50, other_job_bytes=0, machine="a", at_s=10.0):
 )
 def test_which_job_is_to_blame_when_ray_acts(own, others, expected):
     assert is_to_blame(own, [own, *others]) is expected
+
+
+DATA_LOADER = """
+import os
+from actors.backends.ray_gateway.worker.memory import weigh
+
+data = b"x" * 100_000_000
+reading, writing = os.pipe()
+for _ in range(8):
+    if not os.fork():
+        os.close(writing)
+        os.read(reading, 1)
+        os._exit(0)
+print(weigh().own_bytes)
+"""
+
+
+def test_memory_that_forked_workers_share_counts_once():
+    weighed = subprocess.check_output([sys.executable, "-c", DATA_LOADER], start_new_session=True)
+    assert GB // 10 < int(weighed) < GB // 5

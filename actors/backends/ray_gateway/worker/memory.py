@@ -35,8 +35,8 @@ _WEIGH_S: Final = 0.1  # between two weighings, which read about every process
 _TURN: Final = "\0jobd-memory"  # the socket of the keeper that is killing its job
 
 
-def _numbers(path: Path) -> dict[str, int]:
-    rows = map(str.split, path.read_text().splitlines())
+def _numbers(path: Path, headings: int = 0) -> dict[str, int]:
+    rows = map(str.split, path.read_text().splitlines()[headings:])
     return {row[0].rstrip(":"): int(row[1]) for row in rows}
 
 
@@ -54,6 +54,9 @@ def _usage() -> tuple[int, int]:
 
 
 def _size_of(pid: int) -> int:
+    """Return a process's share of the memory, in which a page of forked workers counts once."""
+    with suppress(OSError, ValueError, KeyError):  # another user's process hides this file
+        return _numbers(Path(f"/proc/{pid}/smaps_rollup"), headings=1)["Pss_Anon"] * 1024
     with suppress(OSError, ValueError):
         _, resident, shared, *_ = Path(f"/proc/{pid}/statm").read_text().split()
         return (int(resident) - int(shared)) * os.sysconf("SC_PAGE_SIZE")
