@@ -62,7 +62,8 @@ class LogEcho:
                     continue
                 self._records += 1
                 if not isinstance(record, LogLine):
-                    self._warn(f"some lines of the log of job {self._job_id} are missing")
+                    if stream.has_loss:  # otherwise the lines follow once their node is back
+                        self._warn(f"some lines of the log of job {self._job_id} are missing")
                     continue
                 file = sys.stdout if record.stream == "stdout" else sys.stderr
                 file.write(record.text or (record.base64 or b"").decode(errors="replace"))

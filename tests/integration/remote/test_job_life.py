@@ -1,5 +1,6 @@
 """What an actor's job meets on a small node: full slots, drains, pauses, restarts and commands."""
 
+import os
 import time
 
 import pytest
@@ -20,7 +21,13 @@ def node(tmp_path_factory):
     (machine := Machine(folder)).set(RTX_4090)
     started = NodeProcess(folder / "data", "--slots=2")
     started.lower(ACTOR_GPU_WAIT_S=1, GPU_UNUSED_S=1, GPU_UNUSED_RUNNING_S=2)
-    started.environment |= machine.environment
+    (inhibit := folder / "systemd-inhibit").write_text(
+        f"#!/bin/sh\ntouch {folder}/awake; cat; rm {folder}/awake\n"
+    )
+    inhibit.chmod(0o700)
+    started.patch("from actors.execution import keep_awake; keep_awake.LINGER_S = 0.1")
+    started.environment |= machine.environment | {"JOBD_CFG_NODE__KEEP_AWAKE": "true"}
+    started.environment["PATH"] = f"{folder}:{os.environ['PATH']}"
     try:
         yield started.start()
         assert "Traceback" not in started.log()
@@ -105,6 +112,28 @@ def test_a_drain_restarts_only_the_actors_that_allow_it(node, jobctl):
         once.add.remote().get(timeout=60)
     assert "jobctl retry" not in died.value.message
     assert again.add.remote().get(timeout=60) == 1
+
+
+def test_a_drain_leaves_an_actor_its_state_until_the_deadline(node, jobctl):
+    worker, name = started(), node.call("GET", "/status")["name"]
+    jobctl("node", "drain", name, code=0)
+    try:
+        assert worker.add.remote().get(timeout=60) == 2
+        jobctl("node", "drain", name, "--deadline=1s", "--wait", code=0)
+    finally:
+        jobctl("node", "uncordon", name)
+    with pytest.raises(actors.ActorDied, match="drain"):
+        worker.add.remote().get(timeout=60)
+
+
+def test_an_idle_actor_keeps_its_machine_awake_until_it_ends(node):
+    awake = node.data.with_name("awake")
+    until(lambda: not awake.exists())
+    worker = started()
+    time.sleep(2.5)  # an idle machine would have been let go twice
+    assert awake.exists()
+    actors.kill(worker)
+    until(lambda: not awake.exists())
 
 
 def test_a_detached_actor_returns_after_a_pause_and_a_retry(node, jobctl):

@@ -194,6 +194,40 @@ def test_each_caller_has_the_scopes_of_its_own_token(node, tmp_path):
     assert worker.add.remote().get() == 2
 
 
+def test_a_token_that_only_reads_learns_no_private_value_through_the_tunnel(node, tmp_path):
+    @actors.remote(name="private", environment={"KEY": "canary"})
+    class Private:
+        def __init__(self, key):
+            self.key = key
+
+        def tell(self, default="canary"):
+            """The canary."""
+            return self.key
+
+        def stream(self):
+            yield os.environ["KEY"]
+
+    private = Private.remote("canary")
+    assert private.tell.remote().get(timeout=60) == "canary"
+    minted = node.call("POST", "/tokens", {"name": "viewer", "scopes": ["read"]})
+    program = """
+        import actors
+        from actors.user.messages import Describe
+        from actors.user.process import process
+
+        private = actors.get_actor("private")
+        print(private, dir(private), process().calls.ask(private._address, Describe()).get())
+        for use in (lambda: private.tell.remote().get(), lambda: list(private.stream.remote())):
+            try:
+                print(use())
+            except actors.JobdError as error:
+                print(error.code, error, vars(error))
+    """
+    done = run(tmp_path, program, JOBD_URL=node.url, JOBD_TOKEN=minted["token"], JOBD_DATA="")
+    assert [line.split()[0] for line in done.stdout.splitlines()[1:]] == [Forbidden.code] * 2
+    assert "tell" in done.stdout and "canary" not in done.stdout + done.stderr
+
+
 def test_a_link_in_the_place_of_the_socket_leads_nowhere(tmp_path):
     from jobd.tunnel.job_actors import _connected
 

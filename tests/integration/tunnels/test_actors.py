@@ -40,11 +40,16 @@ print(type(vectors).__name__, vectors.shape, gpu, model._address, flush=True)
 
 
 @pytest.fixture(scope="module")
-def cloud(tmp_path_factory):
+def nodes(tmp_path_factory):
     folder = tmp_path_factory.mktemp("actors")
     (machine := Machine(folder)).set(RTX_4090)
-    with voter_and_worker(folder, environment=machine.environment) as (voter, _):
-        yield voter
+    with voter_and_worker(folder, environment=machine.environment) as both:
+        yield both
+
+
+@pytest.fixture
+def cloud(nodes):
+    return nodes[0]
 
 
 @pytest.fixture
@@ -99,6 +104,40 @@ def test_calls_and_streams_survive_a_restart_of_the_voter(cloud):
     cloud.kill()
     cloud.start()
     assert list(stream) == list(range(1, 2000))
+
+
+@pytest.mark.usefixtures("laptop")
+def test_calls_and_prints_wait_while_the_pc_sleeps_or_its_node_restarts(nodes, capfd, caplog):
+    @actors.remote(num_gpus=1)
+    class Talker:
+        n = 0
+
+        def talk(self):
+            self.n += 1
+            print(f"line {self.n}", flush=True)  # noqa: T201
+            return self.n, os.getpid()
+
+    cloud, pc = nodes
+    talker = Talker.remote()
+    _, pid = talker.talk.remote().get(timeout=120)
+    for each in (pc.pid, pid):
+        os.kill(each, signal.SIGSTOP)
+    try:
+        asleep = talker.talk.remote()
+        until(lambda: "is away" in Jobctl(cloud.data)("job", "why", job_at(talker._address)).both)
+    finally:
+        for each in (pc.pid, pid):
+            os.kill(each, signal.SIGCONT)
+    assert asleep.get(timeout=120) == (2, pid)
+    pc.kill()
+    restarting = talker.talk.remote()
+    pc.start()
+    assert restarting.get(timeout=120) == (3, pid)
+    printed = []
+    until(lambda: printed.extend(capfd.readouterr().out.splitlines()) or "line 3" in printed)
+    actors.kill(talker)
+    assert printed == ["line 1", "line 2", "line 3"]
+    assert "incomplete_log" not in caplog.text
 
 
 @pytest.mark.thorough
