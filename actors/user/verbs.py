@@ -40,7 +40,8 @@ def get(refs: Any, *, timeout: float | None = None) -> Any:
     """
     if hasattr(refs.__class__, "_as_ref"):
         return refs._as_ref().get(timeout=timeout)
-    several = _as_refs(list(refs) if isinstance(refs, Iterable) else [refs])
+    is_several = isinstance(refs, Iterable) and not isinstance(refs, str | bytes | dict)
+    several = _as_refs(list(refs) if is_several else [refs])
     if not all(ref.done for ref in several):
         wait_for_all(several, timeout)
         for ref in several:
@@ -150,5 +151,8 @@ def _as_refs(given: list[Any]) -> list[Ref[Any]]:
         return given[:]
     for each in given:
         if not hasattr(each.__class__, "_as_ref"):
-            raise TypeError(f"expected the Ref of a call, but got {each!r}")
+            raise TypeError(
+                f"expected the Ref of a call, but got {each!r}; a method that yields gives you its "
+                "values, which need no `get`"
+            )
     return [each._as_ref() for each in given]

@@ -1,4 +1,7 @@
-"""The programs in `twins` are written for Ray. With other first lines, JobD prints the same."""
+"""The programs in `twins` are written for Ray. With other first lines, JobD prints the same.
+
+One program stops with an error instead, before it has printed anything.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +33,8 @@ NAMES = {
     "RayTaskError": "ray.TaskError",
     "TaskCancelledError": "ray.Cancelled",
 }
+# JobD's own programs read values from a stream, and would get refs in silence if that changed.
+STOPS = {"generators": "a method that yields gives you its values"}
 
 
 def for_jobd(program: Path) -> str:
@@ -39,10 +44,13 @@ def for_jobd(program: Path) -> str:
     return f"{before}import actors as ray\n{imports}{after}"
 
 
-def output_of(*command: object, **keys) -> list[str]:
-    done = subprocess.run(
+def run(*command: object, **keys) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
         list(map(str, command)), capture_output=True, text=True, timeout=120, **keys
     )
+
+
+def output_of(done: subprocess.CompletedProcess[str]) -> list[str]:
     assert done.returncode == 0, done.stdout + done.stderr
     return [line for line in done.stdout.splitlines() if "(raylet)" not in line]  # Ray's remarks
 
@@ -59,7 +67,7 @@ def on_ray(request, tmp_path_factory):
     python = RAY, "run", directory, "python"
     try:
         subprocess.run([RAY, "start", directory, "--num-cpus", "4"], check=True)
-        return {program: output_of(*python, folder / program.name) for program in programs}
+        return {program: output_of(run(*python, folder / program.name)) for program in programs}
     finally:
         subprocess.run([RAY, "stop", directory], check=True)
 
@@ -75,7 +83,11 @@ def test_a_program_prints_what_it_prints_on_ray(on_ray, node, tmp_path, program)
     (tmp_path / program.name).write_text(for_jobd(program), "utf-8")
     environment = os.environ | {"JOBD_DATA": str(node.data)}
     try:
-        printed = output_of(sys.executable, program.name, cwd=tmp_path, env=environment)
+        done = run(sys.executable, program.name, cwd=tmp_path, env=environment)
     finally:
         stop_jobs(node)
-    assert printed == on_ray[program] != []
+    assert on_ray[program]
+    if program.stem in STOPS:
+        assert (done.returncode, done.stdout) == (1, "") and STOPS[program.stem] in done.stderr
+    else:
+        assert output_of(done) == on_ray[program]

@@ -34,6 +34,13 @@ def test_items_come_in_order(cls: actors.ActorClass[object]) -> None:
     assert asyncio.run(main()) == list(range(300))
 
 
+@pytest.mark.parametrize("item", ["", "word", b"", {}, 7, [1]])
+def test_get_refuses_an_item_and_says_that_it_is_no_ref(item: object) -> None:
+    with pytest.raises(TypeError, match="a method that yields gives you its values") as raised:
+        actors.get(item)
+    assert repr(item).strip("[]") in str(raised.value)
+
+
 def test_what_breaks_a_generator_comes_after_its_items() -> None:
     stream = Counter.remote().break_at.remote(40)
     items = []
