@@ -23,6 +23,7 @@ TINY_RUNS = {
     "gpu": "",
     "gpu_queue": "--queued 5 --jobs 10",
     "headline": "start --rounds 1",
+    "heartbeats": "--seconds 1 --actors 1",
     "idle": "--minutes 0.1",
     "inputs": "20",
     "isolation": "--jobs 3",

@@ -10,7 +10,8 @@ from tests.integration.node_process import NodeProcess, until
 from tests.support.nvml.machine import RTX_4090, Machine
 
 
-def reader_without_packages(tmp_path):
+def without_packages(tmp_path):
+    """Return the flag and the variables of such a node."""
     (machine := Machine(tmp_path)).set(RTX_4090)
     settings = REACH | {"HF_HUB_DISABLE_TELEMETRY": "1"}
     settings |= {"UV_FIND_LINKS": links} if (links := os.environ.get("PIP_FIND_LINKS")) else {}
@@ -18,8 +19,14 @@ def reader_without_packages(tmp_path):
     (config := tmp_path / "node.yaml").write_text(
         yaml.dump({"execution": {"inherit_env": inherited}})
     )
-    node = NodeProcess(tmp_path / "data", f"--config={config}")
-    node.environment = machine.environment | {"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)}
+    variables = machine.environment | {"PATH": "/usr/bin:/bin", "HOME": str(tmp_path)}
+    return f"--config={config}", variables
+
+
+def reader_without_packages(tmp_path):
+    flag, variables = without_packages(tmp_path)
+    node = NodeProcess(tmp_path / "data", flag)
+    node.environment = variables
     try:
         node.start()
         until(lambda: node.call("GET", "/gpus")["items"])
