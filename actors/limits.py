@@ -1039,8 +1039,8 @@ POOL_TEXT_CHARS: Final = 1_000
 KUBERNETES_REQUESTS: Final = 16
 # Copies into or out of a pool's Pods that run at once. Further copies wait.
 KUBERNETES_TRANSFERS: Final = 16
-# After `kill_grace`, an evicted Pod waits this long for JobD to fetch the job's checkpoint. Then
-# the job continues from an earlier copy.
+# After `kill_grace`, an evicted Pod waits this long for JobD to fetch the files of costly work.
+# Then only their last regular copy remains.
 KUBERNETES_RESCUE_S: Final = 300
 # A finished Pod whose files can't be fetched stays this long, while JobD tries again. Then the
 # files are lost.
@@ -1050,6 +1050,8 @@ KUBERNETES_FETCH_S: Final = 1800
 KUBERNETES_PULL_S: Final = 120
 # How often in a row a copy between a node and a pool may break midway. Then the copy has failed.
 POOL_COPY_TRIES: Final = 5
+# The average rate of a pool's regular copies, apart from checkpoints. Further copies wait.
+POOL_COPY_BYTES_PER_S: Final = 16 * 1024 * 1024
 # Logs of a pool's Pods that are followed at once. Further logs are polled.
 KUBERNETES_LOG_STREAMS: Final = 128
 # The newest output that a Pod keeps. If JobD hasn't read older output, the log marks the gap.

@@ -53,6 +53,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     is_superseded: bool = False
     is_file_set: bool = False
     is_second_copy: bool = False  # neither the original nor the last copy
+    gives_way: bool = False  # it is never promised, even if it is costly
     is_failure: bool = False  # for the record of a job or run, and for a cheap folder
     kept_until_ms: int = 0  # by `jobctl job keep`
 
@@ -79,7 +80,7 @@ def worth_of(result: Result, now_ms: int) -> Worth:
         return Worth.OVERDUE if result.is_costly else Worth.AGED
     # Until its date, a result is *promised* if costly work wrote it, or if its spec has a `keep`.
     if result.is_costly:
-        return Worth.PROMISED
+        return Worth.OVERDUE if result.gives_way else Worth.PROMISED
     return Worth.PROMISED_CHEAP if result.is_promised else Worth.CHEAP
 
 

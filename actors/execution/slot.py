@@ -150,8 +150,8 @@ class ExecutorSlot(LoopActor):
     """One per slot of the node. Its `attempt` is None while it is free.
 
     While the node `is_worker`, a voter gets copies of its logs and outputs. `awaited` returns the
-    jobs for which an attempt has waited since a monotonic time. `share_bytes` is the node's
-    share for files. `needs_cuda_check` is the GPU gate's `needs_check`.
+    jobs for which an attempt has waited since a monotonic time. `needs_cuda_check` is the GPU
+    gate's `needs_check`.
     """
 
     is_urgent = True
@@ -171,7 +171,6 @@ class ExecutorSlot(LoopActor):
         awaited: Callable[[str, float], Awaited],
         job_types: Mapping[str, JobType[Any, Any]] = JOB_TYPES,
         directories: WorkingDirectories | None = None,
-        share_bytes: int = 0,
         needs_cuda_check: Callable[[str, float], bool] = lambda attempt, submitted_s: False,
     ) -> None:
         super().__init__()
@@ -185,7 +184,6 @@ class ExecutorSlot(LoopActor):
         self._route = route
         self._awaited_since = awaited
         self._directories = directories
-        self._share_bytes = share_bytes
         self._needs_cuda_check = needs_cuda_check
         self._launches = LaunchBuilder(view, name, open_secret, job_types, cards, directories)
         self._is_cut_off = False
@@ -431,9 +429,7 @@ class ExecutorSlot(LoopActor):
             launch = Launch(argv=("",), refusal=_NOT_PREPARED)
         if attempt.spec.placement.pool is None:
             return launch
-        return in_pool(
-            launch, self._view, attempt.key, now_ms, adopts=adopts, share_bytes=self._share_bytes
-        )
+        return in_pool(launch, self._view, attempt.key, now_ms, adopts=adopts)
 
     def _watch(self, attempt: SlotAttempt) -> Iterator[Effect]:
         """Pass on a timeout that a user has changed, and the files that a new worker waits for."""

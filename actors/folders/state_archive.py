@@ -12,7 +12,7 @@ import json
 import os
 import stat
 import tarfile
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -62,7 +62,7 @@ def local_target(target: str, folders: Mapping[str, Path]) -> str:
     return f"{folders[name]}{slash}{rest}" if is_inside else target
 
 
-def list_state(folders: Mapping[str, Path], left_out: Collection[str]) -> list[StateFile]:
+def list_state(folders: Mapping[str, Path], left_out: Container[str]) -> list[StateFile]:
     """List folders under their names in the archive, each before its contents. Raises OSError."""
     found, todo = [], list(folders.items())
     while todo:

@@ -27,7 +27,7 @@ def schema_of_spec(spec: JobSpec) -> int:
     """Return the schema that a spec's keys need, whichever defaults it has."""
     if spec.confined:
         return HOST_SCHEMA
-    if spec.workspace is not None and spec.type == "container":
+    if spec.workspace is not None and (spec.type == "container" or spec.placement.pool):
         return CONTAINER_SCHEMA
     if spec.cache is not None and not spec.cache.date:
         return UNDATED_SCHEMA

@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-CONTAINER_SCHEMA: Final = 13  # of a container's spec with a workspace
+CONTAINER_SCHEMA: Final = 13  # of a spec with a workspace, for a container or in a pool
 
 
 class WorkspaceId(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -80,6 +80,18 @@ def check_room(path: Path, size_bytes: int) -> None:
         )
 
 
+def check_not_low(path: Path, size_bytes: int) -> None:
+    """Raise OSError if this much would make a disk so low that its node deletes results."""
+    if size_bytes > bytes_until_low(path):
+        raise OSError(errno.ENOSPC, "the node's disk is low")
+
+
+def bytes_until_low(path: Path) -> int:
+    """Return how much a disk can take before it is low. Raises OSError."""
+    disk = disk_usage(path)
+    return max(0, disk.free_bytes - disk.low_bytes)
+
+
 @contextmanager
 def refusing(what: str) -> Iterator[None]:
     """Have what the disk refuses, also to SQLite, be ReadOnly or StorageFailed."""

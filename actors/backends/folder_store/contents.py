@@ -79,7 +79,8 @@ class FolderContents:
             delete_secret_files(directory)
         if LEFT_FOLDER in names and not selection.is_artifacts:
             return partial(_opened, directory / LEFT_FOLDER)
-        if ARCHIVE in names and (selection.is_artifacts or names.isdisjoint((MOUNTED, IN_ENGINE))):
+        has_folder = not names.isdisjoint((MOUNTED, IN_ENGINE, FILES))
+        if ARCHIVE in names and (selection.is_artifacts or not has_folder):
             return partial(_opened, directory / ARCHIVE)
         if IN_ENGINE in names:
             return partial(self._connect().archive, name, directory)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import Counter
+from collections.abc import Awaitable, Callable
 from typing import Final, Protocol
 
 from actors.core.files.settling import Cut, Settling, Stamps, names
@@ -32,17 +33,22 @@ class RunningState(Protocol):
         """Tell the job's user why there is no new copy."""
 
 
-async def copy_regularly(state: RunningState, every_s: float, *, at_once: bool = False) -> None:
+Turn = Callable[[], Awaitable[float]]  # waits until a copy may begin, and returns for how long
+
+
+async def copy_regularly(
+    state: RunningState, every_s: float, *, at_once: bool = False, await_turn: Turn | None = None
+) -> None:
     """Keep copying until this is cancelled."""
     copier, pause_s, has_complained = _Copier(state, every_s), 0 if at_once else every_s, False
     while True:
         began_s = time.monotonic() + pause_s
         try:
-            is_complete, has_complained = await copier.copy_after(pause_s), False
+            is_complete, has_complained = await copier.copy_after(pause_s, await_turn), False
             pause_s = max(0, began_s + every_s - time.monotonic()) if is_complete else 0
         except OSError as error:
             if not has_complained:
-                state.note(f"the checkpoint can't be copied for now: {error}")
+                state.note(f"the job's files can't be copied for now: {error}")
             has_complained = True
             pause_s = max(min(_REST_S, every_s) / _LOOKS, began_s + every_s - time.monotonic())
 
@@ -55,7 +61,7 @@ class _Copier:
         self._rest_s, self._wait_s = min(_REST_S, every_s), min(_WAIT_S, every_s)
         self._settling: Settling | None = None
 
-    async def copy_after(self, pause_s: float) -> bool:
+    async def copy_after(self, pause_s: float, await_turn: Turn | None) -> bool:
         """Make a copy if anything has changed. Return False if it had to leave a save for later."""
         if (settling := self._settling) is None:
             settling = self._settling = Settling(await self._state.look(), self._rest_s)
@@ -63,6 +69,8 @@ class _Copier:
         await self._look(settling, pause_s)
         if not settling.is_outdated():
             return True
+        if await_turn is not None and (waited_s := await await_turn()):
+            await self._look(settling, waited_s)
         give_up_s = time.monotonic() + self._wait_s
         spoiled: Counter[str] = Counter()  # drafts, by the files that changed during them
         drafted: Stamps = {}  # by the first draft

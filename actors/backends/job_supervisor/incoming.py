@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -13,6 +13,8 @@ from actors.backends.disks.disk import check_room
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.work_port import ARCHIVE, PARTIAL
 from actors.core.supervisor.launch import Work
+
+RoomCheck = Callable[[Path, int], None]  # raises OSError if a folder can't take some bytes
 
 
 class CannotStoreError(OSError):
@@ -28,24 +30,26 @@ def _on_this_disk() -> Iterator[None]:
 
 
 class _File(io.FileIO):
-    def __init__(self, path: Path, keeps_reserve: bool) -> None:
+    def __init__(self, path: Path, check: RoomCheck | None) -> None:
         super().__init__(path, "w+")
         self._directory = path.parent
-        self._keeps_reserve = keeps_reserve
+        self._check = check
 
     def write(self, data: Any, /) -> int:
         with _on_this_disk():
-            if self._keeps_reserve:
-                check_room(self._directory, len(data))
+            if self._check is not None:
+                self._check(self._directory, len(data))
             return super().write(data)
 
 
 @contextmanager
-def incoming(path: Path, *, keeps_reserve: bool = False) -> Iterator[BinaryIO]:
+def incoming(
+    path: Path, *, keeps_reserve: bool = False, check: RoomCheck = check_room
+) -> Iterator[BinaryIO]:
     """Yield a file that gets its name if the block succeeds. Raises CannotStoreError."""
     partial = path.with_name(path.name + PARTIAL)
     with _on_this_disk():
-        file = io.BufferedRandom(_File(partial, keeps_reserve))
+        file = io.BufferedRandom(_File(partial, check if keeps_reserve else None))
     try:
         yield file
         with _on_this_disk():

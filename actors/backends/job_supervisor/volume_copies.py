@@ -22,8 +22,7 @@ from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.nesting import is_inside
 from actors.core.files.patterns import Patterns
-from actors.core.files.pool_folder import is_replaceable
-from actors.core.files.work_port import ENTRIES
+from actors.core.files.work_port import ENTRIES, is_replaceable
 from actors.core.supervisor.launch import Work
 from actors.folders.archives import tar_padding, time_in_archive
 from actors.model.job_files import Changes

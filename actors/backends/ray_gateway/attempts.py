@@ -17,7 +17,7 @@ from actors.backends.ray_gateway.scales import Scales
 from actors.backends.ray_gateway.shared_files import Spliced, shared_digest
 from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.backends.ray_gateway.storage import Archive, Blob
-from actors.backends.ray_gateway.wire import STDERR, Channel, Launch, Message
+from actors.backends.ray_gateway.wire import STATE, STDERR, Channel, Launch, Message
 from actors.backends.reports.notice_lines import marked_line
 from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS
 from actors.core.supervisor.pools.ray_waits import why_waiting
@@ -156,7 +156,8 @@ class Attempts:
             if digest := shared_digest(archive.blob):
                 error = await self._add_shared_files(record, archive.blob, digest)
             if not error:  # for a holder that adopts it before its first save
-                record.keep_state(record.files)
+                record.copies[STATE].keep(record.files)
+                self._changed_if_kept(record)
         return error
 
     async def _add_shared_files(self, record: Record, own: Blob, digest: str) -> str:

@@ -10,12 +10,16 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import hmac
+import shutil
 import ssl
+import sys
+import tempfile
 import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from actors.backends.job_files.other_files import Pace
 from actors.backends.ray_gateway import CERTIFICATE, PASSWORD_DIGEST, PRIVATE_KEY
 from actors.backends.ray_gateway.attempts import Attempts
 from actors.backends.ray_gateway.cluster import Cluster
@@ -36,7 +40,12 @@ from actors.backends.ray_gateway.wire import (
     cancel,
     in_time,
 )
-from actors.limits import RAY_GATEWAY_IDLE_S, RAY_GATEWAY_KEEP_S
+from actors.limits import (
+    DISK_LOW_FLOORS,
+    RAY_GATEWAY_FREE_BYTES,
+    RAY_GATEWAY_IDLE_S,
+    RAY_GATEWAY_KEEP_S,
+)
 
 _FIRST_BYTES: Final = 4096  # of the message that precedes authentication
 _STRANGERS: Final = 1024  # connections that haven't authenticated yet; more are closed
@@ -58,6 +67,8 @@ class Gateway:
         self._holder: Reporter | None = None
         self._held_at = time.monotonic()
         self._strangers = 0
+        self._pace = Pace()
+        self._room_bytes = sys.maxsize  # for other files on the holder, until it says so
         self._is_retired = False
         self._wakeup = asyncio.Event()
 
@@ -121,10 +132,12 @@ class Gateway:
             await self._receive_files(channel, first["digest"])
         elif first["op"] == "get":
             record = self.attempts.records[first["key"]]
-            state = record.state(first.get("number", record.copies))
-            parts = {"output": record.output, "artifacts": record.artifacts, "state": state}
-            parts["folder"] = record.folder
-            await _send(channel, parts[first["part"]])
+            results = {"output": record.output, "artifacts": record.artifacts}
+            if (part := first["part"]) in results:
+                await _send(channel, results[part])
+            else:
+                copies = record.copies[part]
+                await _send(channel, copies.numbered(first.get("number", copies.count)))
 
     # -- the holder
 
@@ -161,6 +174,8 @@ class Gateway:
                 record = self.attempts.attach(message["key"], message["launch"], data)
                 holder.follow(record, message["position"])
                 _ask_for_files(holder.channel, record)
+            case "room":
+                self._room_bytes = message["size_bytes"]
             case "wants":
                 for each in self.attempts.records.values():
                     _ask_for_files(holder.channel, each)
@@ -211,10 +226,18 @@ class Gateway:
                 message, data = await channel.receive()
                 if message["op"] == "weighed":
                     self.attempts.scales.note(record.key, message)
+                elif message["op"] == "reserve":
+                    wait_s = self._pace.reserve(message["size_bytes"])
+                    channel.post("reserved", wait_s=wait_s, room_bytes=self._room_for_other_files())
                 record.take(message, data)
                 await asyncio.sleep(0)
         finally:
             record.has_keeper_left.set()
+
+    def _room_for_other_files(self) -> int:
+        """Like the holder, the head keeps more room for artifacts and checkpoints."""
+        free_bytes = shutil.disk_usage(tempfile.gettempdir()).free
+        return min(self._room_bytes, free_bytes - DISK_LOW_FLOORS * RAY_GATEWAY_FREE_BYTES)
 
     async def _supply(self, channel: Channel, record: Record, launch: Launch) -> None:
         """Send the archives that a keeper wants, and get those from the holder that are missing."""

@@ -14,8 +14,27 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from actors.backends.ray_gateway.storage import Archive, Blob, Contents, KeptLog
-from actors.backends.ray_gateway.wire import Channel, Launch, Message
+from actors.backends.ray_gateway.wire import OTHER, STATE, Channel, Launch, Message
 from actors.limits import RAY_SILENT_S
+
+
+class Copies:
+    """The latest whole copy of a part of a job's files, and the changes since."""
+
+    def __init__(self) -> None:
+        self.kept: list[Contents] = [Blob()]
+        self.count = 0
+        self.has_last = False  # which its job has left when it ended
+        self.note = ""  # why there is no newer copy
+        self.draft = Blob()
+
+    def keep(self, copy: Contents, *, is_change: bool = False) -> None:
+        """Add a copy. The first copy of saved state is that with which the job starts."""
+        self.kept, self.count = [*self.kept, copy] if is_change else [copy], self.count + 1
+
+    def numbered(self, number: int) -> Contents:
+        """Return a copy by its number, or the whole copy that has replaced it."""
+        return self.kept[max(0, len(self.kept) - 1 - (self.count - number))]
 
 
 class Record:
@@ -35,14 +54,8 @@ class Record:
         self.log = KeptLog(log_bytes)
         self.output = Blob()
         self.artifacts = Blob()
-        self.folder = Blob()  # the files that its job has written in its working directory
-        # The latest whole copy of its saved state, and the changes since.
-        self.states: list[Contents] = [Blob()]
         self.files: Contents = Blob()  # with which it starts
-        self.copies = 0
-        self.has_last_copy = False  # which its job has left when it ended
-        self.note = ""  # why there is no newer copy
-        self._draft = Blob()
+        self.copies = {STATE: Copies(), OTHER: Copies()}
         self.end: Message | None = None  # the fields of the port's `End`
         self.has_ended = asyncio.Event()
         self.eviction: Message | None = None  # the keeper's end, which waits for Ray's explanation
@@ -76,6 +89,7 @@ class Record:
         if self.end is not None:
             return
         self.reports += 1
+        copies = self.copies[message.get("part", STATE)]
         match message["op"]:
             case "started":
                 self.started_at = time.monotonic()
@@ -85,21 +99,19 @@ class Record:
                 self.output.append(data)
             case "artifacts":
                 self.artifacts.append(data)
-            case "folder":
-                self.folder.append(data)
             case "draft":
-                self._draft = Blob()
+                copies.draft = Blob()
             case "state":
-                self._draft.append(data)
-            case "keep" if self._draft.error:
-                self.note = f"the checkpoint can't be copied out of the pool: {self._draft.error}"
+                copies.draft.append(data)
+            case "keep" if copies.draft.error:
+                copies.note = f"the job's files can't be copied for now: {copies.draft.error}"
                 assert self.keeper is not None, "it has sent this report"
-                self.keeper.post("start_over")
+                self.keeper.post("start_over", part=message["part"])
             case "keep":
-                self.has_last_copy, self.note = message["is_last"], ""
-                self.keep_state(self._draft, is_change=message["is_change"])
+                copies.has_last, copies.note = message["is_last"], ""
+                copies.keep(copies.draft, is_change=message["is_change"])
             case "note":
-                self.note = message["text"]
+                copies.note = message["text"]
             case "ended":
                 self.output_bytes = message["output_bytes"]
                 if (end := self._with_errors(message["end"]))["reason"] == "lost":
@@ -108,24 +120,14 @@ class Record:
                     self.finish(**end)
         self._changed(self)
 
-    def keep_state(self, copy: Contents, *, is_change: bool = False) -> None:
-        """Replace the copy of its saved state. The first copy is that with which it starts."""
-        self.states, self.copies = [*self.states, copy] if is_change else [copy], self.copies + 1
-        self._changed(self)
-
-    def state(self, number: int) -> Contents:
-        """Return a copy by its number, or the whole copy that has replaced it."""
-        return self.states[max(0, len(self.states) - 1 - (self.copies - number))]
-
     def _with_errors(self, end: Message) -> Message:
-        if self._draft.error:
-            end["state_error"] = self._draft.error
+        for part, copies in self.copies.items():
+            if copies.draft.error:
+                end[f"{part}_error"] = copies.draft.error
         if self.artifacts.error:
             end["artifacts_error"] = f"its artifacts can't be kept: {self.artifacts.error}"
         if end.get("artifacts_error"):
             self.artifacts = Blob()
-        if self.folder.error:
-            end["folder_error"] = self.folder.error
         if self.output.error:
             self.output_bytes = 0
             why = f"its output can't be kept: {self.output.error}"
@@ -156,7 +158,7 @@ class Record:
     def abandon(self, **end: object) -> None:
         """End it without a word from its keeper, which kills the job when its connection ends."""
         if self.end is None:
-            self.output, self.artifacts, self.folder = Blob(), Blob(), Blob()
+            self.output, self.artifacts = Blob(), Blob()
             self.finish(**end)
         if self.keeper is not None:
             self.keeper.abort()

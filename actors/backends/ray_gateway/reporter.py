@@ -8,11 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Final
 
 from actors.backends.ray_gateway.record import Record
-from actors.backends.ray_gateway.wire import INSTALLER, STDERR, Channel
+from actors.backends.ray_gateway.wire import INSTALLER, OTHER, STATE, STDERR, Channel
 from actors.limits import INLINE_OUTPUT_BYTES
+
+# A holder of 0.9.0 would take any `copied` for one of saved state.
+_COPIED: Final = {STATE: "copied", OTHER: "copied_other"}
 
 
 @dataclass
@@ -20,8 +24,8 @@ class _Reported:
     position: int
     waits_for: str = ""
     has_started: bool = False
-    copies: int = 0
-    note: str = ""
+    copies: dict[str, int] = field(default_factory=dict)  # by part
+    notes: dict[str, str] = field(default_factory=dict)
 
 
 class Reporter:
@@ -66,14 +70,16 @@ class Reporter:
         if not reported.has_started and record.waits_for != reported.waits_for:
             reported.waits_for = record.waits_for
             post("waiting", key=key, text=record.waits_for)
-        if reported.copies != record.copies:
-            reported.copies = record.copies
-            is_initial, is_last = record.copies == 1, record.has_last_copy
-            numbers = [record.copies + 1 - len(record.states), record.copies + 1]
-            post("copied", key=key, is_initial=is_initial, is_last=is_last, numbers=numbers)
-        if record.note not in ("", reported.note):
-            post("noted", key=key, text=record.note)
-        reported.note = record.note
+        for part, copies in record.copies.items():
+            if reported.copies.get(part, 0) != copies.count:
+                is_initial, is_last = part == STATE and copies.count == 1, copies.has_last
+                numbers = [copies.count + 1 - len(copies.kept), copies.count + 1]
+                post(
+                    _COPIED[part], key=key, is_initial=is_initial, is_last=is_last, numbers=numbers
+                )
+            if copies.note not in ("", reported.notes.get(part)):
+                post("noted", key=key, text=copies.note, part=part)
+            reported.copies[part], reported.notes[part] = copies.count, copies.note
         if reported.position < record.log.end:
             for position, stream, data in record.log.read(reported.position):
                 if stream == INSTALLER:  # an older holder knows only the job's two streams
@@ -93,5 +99,4 @@ class Reporter:
                 end=record.end,
                 output_bytes=record.output_bytes,
                 has_artifacts=bool(record.artifacts.size),
-                has_folder=bool(record.folder.size),
             )

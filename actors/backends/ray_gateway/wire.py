@@ -5,14 +5,15 @@ the message. The first message says what a connection is for:
 
 | first message | from | then it sends | and receives |
 |---|---|---|---|
-| `hold` | the holder | `attach` `kill` `forget` `wants` `retire` | `welcome`, reports |
+| `hold` | the holder | `attach` `kill` `forget` `wants` `room` `retire` | `welcome`, reports |
 | `put` | the holder | the files of attempts, as `piece`s and `done` | `done` |
 | `get` | the holder | | an attempt's files, as `piece`s and `done` |
 | `claim` | a keeper | `started` `wrote` `weighed`, files, `ended` | `launch`, and orders |
 
 A keeper whose launch has files first gets each archive: it sends `want`, and receives `size`,
 `piece`s and `done`. Then it sends `ready`, and starts nothing before it has received `go`. It sends
-a copy of the job's saved state as `draft`, pieces of `state`, and `keep`.
+a copy as `draft`, pieces of `state`, and `keep`, which all name their `part`. Before a copy of its
+other files, it sends `reserve` and receives `reserved`.
 
 A gateway outlives an upgrade of JobD, so messages only gain optional keys. Anything else needs a
 new `PROTOCOL`, and even that must keep `hold`, `welcome`, `refused`, `forget` and `retire`.
@@ -40,6 +41,8 @@ NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is
 # The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
 ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state", "packages")
 SHARED_FILES: Final = "shared_files"  # is in that list too if it can read an `Outline`
+STATE: Final = "state"  # the two parts of a job's files that have copies
+OTHER: Final = "other"
 _LENGTHS: Final = struct.Struct(">II")
 _FRAME_BYTES: Final = 2 * ENVELOPE_BYTES  # a launch grows when it is written as JSON
 
@@ -103,6 +106,7 @@ class _Additions(TypedDict, total=False):
     state: State | None
     folder: str  # the key that names its directory, if that is not the attempt's own
     folder_terms: tuple[int, int] | None  # a `FolderTerms`
+    copy_every_s: float  # for the other files
 
 
 class Launch(Program, _Additions):

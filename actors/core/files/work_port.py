@@ -6,6 +6,8 @@ import re
 from collections.abc import AsyncGenerator, Callable
 from typing import Final, Literal, NamedTuple
 
+from actors.core.files.patterns import Patterns
+
 WORK_ROOT: Final = "work"  # in the data directory
 FINISHED: Final = ".finished"  # follows the name of a project's folder while no attempt uses it
 # The names in an attempt's directory, which the node shares with the job supervisor.
@@ -18,7 +20,7 @@ SECRETS: Final = "secrets"  # the list of its secret files, and those that a con
 ENTRIES: Final = "entries"
 BUILD_ENTRIES: Final = "build-entries"  # the list of the files from which its image is built
 ARCHIVE: Final = "artifacts.tar"
-LEFT_FOLDER: Final = "folder.tar"  # the working directory, from a pool's spool
+LEFT_FOLDER: Final = "folder.tar"  # the working directory, as a pool of 0.9.0 has returned it
 MOUNTED: Final = "mounted"  # the kept files of a container of containerd
 IN_ENGINE: Final = "in-engine"  # an empty file: Docker or Podman keeps the working directory
 IN_CONTAINER: Final = "in-container"  # an empty file: only the exited container has some files
@@ -27,6 +29,7 @@ PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
 
 # The folders that a job may write without anyone missing them afterwards.
 REPLACEABLE: Final = ("**/__pycache__", "**/.venv", "**/venv", "**/node_modules")
+_REPLACEABLE: Final = Patterns(REPLACEABLE)
 _BYTECODE_OR_METADATA: Final = re.compile(r"/__pycache__/|\.pyc$|\.(egg|dist)-info/|/_version\.py$")
 
 # new: the attempt has never run. restarted: it was made ready before the machine last started.
@@ -42,6 +45,11 @@ Download = Callable[[str], AsyncGenerator[bytes, None]]
 def is_bytecode_or_metadata(path: str) -> bool:
     """Return whether Python writes a file merely by building or importing a project."""
     return _BYTECODE_OR_METADATA.search(f"/{path}") is not None
+
+
+def is_replaceable(path: str) -> bool:
+    """Return whether a file or a folder is a package or bytecode."""
+    return _REPLACEABLE.covers(path) or is_bytecode_or_metadata(path)
 
 
 class CopyReport(NamedTuple):

@@ -62,6 +62,8 @@ RETIRED: Final[frozenset[str]] = frozenset(
         "pins_replaced",
         "restore_without_hold",
         "several_folders",
+        "uncollected_artifacts",
+        "unkept_folder",
         "unpinned",
         "unread_batch",
         "unreplaced_files",

@@ -54,13 +54,6 @@ CODES: Final[dict[str, str]] = {
     ),
     "syntax_error": "jobctl's Python can't parse the `code` of a job that you have saved.",
     "taken_name": "A dry run has found that another definition has this name, path or group.",
-    "uncollected_artifacts": (
-        "A job on Kubernetes starts outside the folders from which JobD collects artifacts."
-    ),
-    "unkept_folder": (
-        "A resumable job on Kubernetes starts outside the folders that JobD keeps for its next "
-        "attempt."
-    ),
     "unknown_code": "`ignore` lists a code that no warning of this release has.",
     "unmanaged_container": (
         "A command runs `docker run`. JobD can't stop that container, unlike a container job."

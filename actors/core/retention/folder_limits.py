@@ -120,6 +120,9 @@ def _group(
     if any(folder.is_uncollected for folder in folders):
         # The folder may have the only copy of the job's artifacts.
         return FolderGroup(folders, job_id, replace(result, is_promised=True), "")
+    if not is_job_folder(first.attempt) and _is_in_pool(view, job_id):
+        # A pool can write far more than its holder can promise to keep.
+        result = replace(result, gives_way=True)
     if result.is_costly or (first.is_left and is_job_folder(first.attempt)):
         return FolderGroup(folders, job_id, result, "left", has_only_sent_files=is_cheap)
     if first.is_left:
@@ -131,6 +134,11 @@ def _group(
 def _job(view: View, job_id: str) -> Job | None:
     entry = view.get(keys.job(job_id))
     return None if entry is None else entry.record
+
+
+def _is_in_pool(view: View, job_id: str) -> bool:
+    work = load_job(view, job_id)
+    return work is not None and work.spec.placement.pool is not None
 
 
 def _last_date_ms(view: View, node: str, folders: list[KeptFolder], age: FolderAge) -> int:

@@ -305,8 +305,6 @@ def _absolute_artifact_problem(values: dict[str, Any], job_type: JobType[Any, An
             "only a container can have an absolute artifact; give a path inside the working "
             "directory"
         )
-    if artifacts.has_absolute_paths and getattr(values.get("placement"), "pool", None):
-        return "a pool can collect only /jobd/work; write the files there, and give a relative path"
     if not all(map(as_collected, artifacts.paths)):
         return "an artifact can't be the whole container; name a folder, such as /app/model"
     if collision := first_collision(artifacts.paths):

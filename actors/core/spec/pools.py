@@ -5,7 +5,6 @@ This needs no knowledge of the nodes' configuration, so `supervisor/pools/kinds.
 
 from __future__ import annotations
 
-import posixpath
 import re
 from collections.abc import Iterator
 from typing import Any, Final
@@ -15,7 +14,6 @@ from msgspec.structs import replace
 from actors.core.spec.job_types.job_type import Values
 from actors.core.spec.problems import Path, Problems
 from actors.core.supervisor.container_rules import PUSH_INSTEAD
-from actors.core.supervisor.pools.kubernetes import uncollected_start, unkept_start
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.notice import Notice
 
@@ -74,36 +72,10 @@ def _pool_hints(written: Values) -> list[str]:
 
 
 def pool_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
-    """Yield a warning for each hint that asks for something, and for saves that a Pod loses."""
+    """Yield a warning for each hint that asks for something."""
     asked = [key for key in _pool_hints(written) if _at(written, key)]
     for key in ["durable"] if "durable" in asked else asked:
         yield tuple(key.split(".")), Notice("ignored_in_pool", *_HINTS[key])
-    if all(_at(written, key) for key in ("placement.pool", "image", "checkpoint.folder")):
-        files = written["files"] if type(written.get("files")) is list else ()
-        is_sent = any(not str(_at(each, "target")).startswith("/") for each in files)
-        has_work = is_sent or bool(written.get("artifacts"))
-        if warning := unkept_start(written.get("cwd"), has_work=has_work):
-            yield ("checkpoint", "folder"), warning
-    is_pod = all(_at(written, key) for key in ("placement.pool", "image"))
-    if (
-        is_pod
-        and _needs_work_folder(written)
-        and (warning := uncollected_start(written.get("cwd")))
-    ):
-        yield ("artifacts",), warning
-
-
-def _needs_work_folder(written: Values) -> bool:
-    """Return whether a job names artifacts outside the copies of its relative volumes."""
-    artifacts = written.get("artifacts")
-    if type(artifacts) is not dict:
-        return bool(artifacts)
-    changes, paths = (
-        artifacts[key] if type(artifacts.get(key)) is list else () for key in ("changes", "paths")
-    )
-    copies = tuple(f"{_at(each, 'path')}/" for each in changes)
-    places = (f"{written.get('cwd')}/{_at(each, 'path') or each}" for each in paths)
-    return not all(f"{posixpath.normpath(place)}/".startswith(copies) for place in places)
 
 
 def take_pool(written: Values, values: Values, type_: str, problems: Problems) -> None:

@@ -11,7 +11,6 @@ from typing import Any, Final, Literal, NamedTuple
 import msgspec
 
 from actors.core.supervisor.container_rules import Injection
-from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.model.gpu import GpuGrant
 from actors.model.volume import ISOLATED
 
@@ -190,6 +189,13 @@ class PoolDataset(msgspec.Struct, frozen=True, array_like=True):
     is_copied: bool = False
 
 
+class FolderTerms(NamedTuple):
+    """The terms for the folder of an attempt in a pool that isn't resumable."""
+
+    costly_after_ms: int  # the work is costly once it has run for this long
+    most_bytes: int = 0  # a supervisor or a gateway of 0.9.0 needs this 0, which means no limit
+
+
 class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     """What only an attempt in a pool has. Its CPU and memory are those of the `Launch`."""
 
@@ -201,7 +207,7 @@ class InPool(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     results: str = ""  # the attempt's directory, if a function's result may have files
     secret_paths: tuple[str, ...] = ()  # the target of each value in `SecretValues.in_files`
     datasets: tuple[PoolDataset, ...] = ()
-    copy_every_ms: int = 0  # how often its checkpoint returns to the holder; 0: only at its end
+    copy_every_ms: int = 0  # how often its files return to the holder; 0: only at its end
     continues: bool = False  # an earlier attempt may have saved something
     folder_terms: FolderTerms | None = None  # None if its folder returns as saved state
 

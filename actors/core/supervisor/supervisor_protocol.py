@@ -133,7 +133,7 @@ class ExitRecord(msgspec.Struct, frozen=True, array_like=True, kw_only=True):
     output_ignores_json: bool = False  # the lines before its output are JSON too
     notices: tuple[Notice, ...] = ()
     stopping_ms: int = 0  # how long it took to end after a kill or a limit
-    has_folder_terms: bool = False  # its pool has applied `InPool.folder_terms`
+    has_folder_terms: bool = False  # only 0.9.0 reads it; it keeps the following fields in place
     skipped_caches: tuple[tuple[str, int], ...] = ()  # by its pool, as `largest_caches` names them
     failed_line: FailedLine | None = None  # the last one that the job's shell has reported
     unfinished: str = ""  # names the processes that were stopped at work after the job's own exit

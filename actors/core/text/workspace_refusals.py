@@ -26,8 +26,6 @@ def workspace_refusal(job: Mapping[str, Any]) -> str:
         return "tasks run at the same time, so they can't share a workspace"
     if job.get("cache"):
         return "a job in a workspace can't have `cache`, because it may read any file there"
-    if _has_pool(job):
-        return "a workspace is on a node, so its jobs can't run in a pool"
     if any(key.startswith("copy_every") for key in checkpoint):
         return "a workspace has no copies, so its jobs can't have `copy_every`"
     if _works_elsewhere(job) or checkpoint.get("folder") is False:
@@ -40,8 +38,6 @@ def workspace_remedy(job: Mapping[str, Any]) -> str:
     job_type = job.get("type")
     if job_type not in ("command", "container", "python"):
         return "remove `workspace`"
-    if job_type != "python" and _has_pool(job):  # only some kinds of pools take a project
-        return "leave out the pool"
     return "leave out cwd" if _works_elsewhere(job) else fresh_folder_remedy(job)
 
 
@@ -53,10 +49,6 @@ def fresh_folder_remedy(job: Mapping[str, Any]) -> str:
 def _works_elsewhere(job: Mapping[str, Any]) -> bool:
     """A container gets its workspace at its `cwd`."""
     return bool(job.get("cwd")) and job.get("type") != "container"
-
-
-def _has_pool(job: Mapping[str, Any]) -> bool:
-    return bool(_mapping(job, "placement").get("pool") or job.get("pool"))
 
 
 def _mapping(job: Mapping[str, Any], key: str) -> dict[str, Any]:

@@ -21,6 +21,7 @@ from actors.core.job.attempt.launch import with_checkpoint
 from actors.core.job.caching.reuse import without_worker_files
 from actors.core.job.files.moves import awaited_by, keeps_copies
 from actors.core.job.files.value_files import may_have_result_files
+from actors.core.job.files.workspace import why_unreturned
 from actors.core.job.finish import LOST, Ending, unmoved
 from actors.core.job.kept_files.artifacts import (
     Collected,
@@ -33,7 +34,6 @@ from actors.core.job.kept_files.artifacts import (
 )
 from actors.core.job.kept_files.folder_fate import (
     folder_fate,
-    is_left_in_pool,
     needs_directory,
     was_given_up,
 )
@@ -277,6 +277,8 @@ class AttemptFiles:
             is_here = works_in_node_folder(self._spec)
             remedy = f"; {how_to_fetch(self._attempt)}" if is_here else ""
             return with_artifacts(ending, Collected(problem=exit_.artifacts_error + remedy))
+        if problem := why_unreturned(self._view, self._spec, self._directories.folders.kept.node):
+            return with_artifacts(ending, Collected(self._collected.artifacts, problem))
         return with_artifacts(ending, self._collected) if "collect" in self._done else ending
 
     def must_keep(self, exit_: ExitRecord, ending: Ending) -> bool:
@@ -285,7 +287,7 @@ class AttemptFiles:
             return False
         if self._spec.checkpoint is not None:
             return True
-        if may_return_its_input(self._spec, ending) or is_left_in_pool(self._spec, exit_, ending):
+        if may_return_its_input(self._spec, ending):
             return True
         return bool(exit_.warning) or folder_fate(self._spec, exit_, ending) is not None
 

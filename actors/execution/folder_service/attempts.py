@@ -23,7 +23,6 @@ from actors.core.files.sending import Sending
 from actors.core.files.work_port import Check
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
 from actors.core.job.files.leftovers import (
-    LEFT_IN_POOL,
     UNWRITTEN,
     Tally,
     own_folder,
@@ -48,7 +47,6 @@ from actors.core.job.kept_files.folder_dates import job_folder_of, user_of
 from actors.core.job.kept_files.folder_fate import (
     are_artifacts_saved,
     folder_fate,
-    is_left_in_pool,
     summary_of,
     was_given_up,
     with_recorded_times,
@@ -368,8 +366,6 @@ class AttemptFolders:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
             if exit_.warning:
                 left = replace(left, warnings=(*left.warnings, exit_.warning))
-            if is_left_in_pool(spec, exit_, ending):
-                left = replace(left, warnings=(*left.warnings, LEFT_IN_POOL))
         except JobdError as error:
             if work_ms and isinstance(error, ReadOnly):
                 raise

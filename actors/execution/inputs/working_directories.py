@@ -166,7 +166,7 @@ class WorkingDirectories:
         once = filter(is_sent_once, spec.files)
         needed = tuple(source for source in once if source.target not in (LOCAL_STATE, *spared))
         parts = await self._fetch(attempt, replace(spec, files=needed), in_use, files)
-        may_link = bool(parts) and spec.placement.pool is not None
+        may_link = bool(parts) and spec.placement.pool is not None and spec.workspace is None
 
         def send(worker: Worker) -> None:
             laid_out = lay_out(parts, CONTAINER_WORK)
@@ -338,7 +338,8 @@ class WorkingDirectories:
         """Return the files that a job supervisor has to copy for an attempt."""
         artifacts = spec.artifacts.paths if spec.artifacts is not None else ()
         if spec.is_resumable and spec.placement.pool is not None:
-            artifacts = ()  # they return with the job's folder
+            # The relative ones return with the job's folder.
+            artifacts = tuple(pattern for pattern in artifacts if pattern.startswith("/"))
         copied = _copied(_of_each_attempt(spec) if spec.is_resumable else spec)
         changes = spec.artifacts.changes if spec.artifacts is not None else ()
         if not (_has_volume(spec) or spec.starts_in_work or copied or artifacts or changes):

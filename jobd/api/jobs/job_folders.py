@@ -294,8 +294,8 @@ def _no_folder(view: View, job_id: str, task: int, n: int) -> NotFound:
         remedy = "JavaScript jobs and commands with a `cwd` leave no folder."
         if spec.placement.pool is not None:
             remedy = (
-                "A pool returns the files that a job wrote only after costly work or an unmatched "
-                "pattern, and a success with artifacts keeps only those. --resumable keeps all."
+                "A pool returns a job's other files only after costly work or an unmatched "
+                "pattern, and while its holder's disk isn't low."
             )
     elif find_job(view, job_id).record.state not in TERMINAL:
         remedy = (

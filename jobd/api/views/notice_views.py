@@ -14,7 +14,7 @@ _AS_TEXT: Final = frozenset(
     (
         *("fresh_start", "uncopied_checkpoint", "unmoved_checkpoint", "unsaved_interruptions"),
         *("moved_tag", "outdated_image", "replaced_image"),
-        *("truncated_output", "unkept_folder", "unused_gpu"),
+        *("truncated_output", "unused_gpu"),
     )
 )
 

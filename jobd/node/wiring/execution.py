@@ -86,7 +86,6 @@ def start_execution(
     served: dict[str, Served],
     probe_server: Callable[[Served], None],
     awaited: Callable[[str, float], Awaited],
-    share_bytes: int,
 ) -> Assembly:
     """Spawn the actors that run attempts, under one parent. `ports` are by executor."""
     node, data = directory.node_id, directory.path
@@ -108,7 +107,6 @@ def start_execution(
         job_types=job_types,
         is_worker=peers.is_worker,
         awaited=awaited,
-        share_bytes=share_bytes,
         needs_cuda_check=lambda attempt, submitted_s: gpus().needs_check(attempt, submitted_s),
         directories=start_working_directories(
             actors, state, peers, data, settings, vault, folders, trees

@@ -162,7 +162,6 @@ class Node(NodeParts):
             served=self.served,
             probe_server=server_probe(actors, self.host, state),
             awaited=self.gateway.job_waits.awaited,
-            share_bytes=self.chunks.usage().budget_bytes,
         )
         start_agent(
             actors,

@@ -1,7 +1,6 @@
 """What becomes of attempts in real Pods."""
 
 import json
-import tarfile
 from unittest import mock
 
 import pytest
@@ -9,8 +8,7 @@ from msgspec.structs import replace
 
 from actors.backends.job_supervisor.pools.kubernetes import attempt, signals
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL
-from actors.core.files.pool_folder import FolderTerms
-from actors.core.supervisor.launch import SecretValues
+from actors.core.supervisor.launch import FolderTerms, SecretValues
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until
@@ -314,14 +312,13 @@ def test_a_pod_of_a_dead_kubelet_is_lost_and_removed(holder, cluster):
 
 
 def test_a_pod_waits_for_its_holder_only_with_the_files_of_costly_work(hold, cluster):
-    def costly(line, after_s=0, share_bytes=0):
+    def costly(line, after_s=0):
         launch = launch_of(f"mkdir /jobd/work; cd /jobd/work; sleep 8; {line}")
-        terms = FolderTerms(1000 * after_s, share_bytes)
+        terms = FolderTerms(1000 * after_s)
         return replace(launch, pool=replace(launch.pool, folder_terms=terms))
 
     launches = {
         "written/0/1": costly("echo 1 >a; touch -t 200001010000 a; ln -s a b; echo >'c\nd'"),
-        "large/0/1": costly("seq 1000 >a", share_bytes=1000),
         "nothing/0/1": costly("true"),
         "cheap/0/1": costly("echo 1 >a", after_s=600),
     }
@@ -333,9 +330,7 @@ def test_a_pod_waits_for_its_holder_only_with_the_files_of_costly_work(hold, clu
     for key in ("nothing/0/1", "cheap/0/1"):
         cluster.kubectl("wait", holder.pod(key), "--for=jsonpath={.status.phase}=Succeeded")
     holder.open(known=launches)
-    assert [holder.end_of(holder.attach(*each)).code for each in launches.items()] == [0] * 4
-    (archive,) = holder.spool.glob("*/folder.tar")
-    with tarfile.open(archive) as opened:
-        kinds = {each.name.removeprefix("./"): each.type for each in opened}
-    assert kinds == {"a": tarfile.REGTYPE, "b": tarfile.SYMTYPE, "c\nd": tarfile.FIFOTYPE}
-    assert "the holder's share for files" in str(holder.notes["large/0/1"])
+    assert [holder.end_of(holder.attach(*each)).code for each in launches.items()] == [0] * 3
+    (folder,) = holder.spool.glob("*/work")
+    assert {each.name: each.is_symlink() for each in folder.iterdir()} == {"a": False, "b": True}
+    assert holder.notes["written/0/1"] == ["its copy lacks unreadable files: work/c?d"]

@@ -179,8 +179,8 @@ def test_a_timeout_and_the_other_ends_of_costly_work(node, cluster):
         assert "files_left_in_pool" not in str(node.job(job)["notices"])
     assert artifacts(node, succeeded(node, named)) == {"edited": b"2\n"}
     assert node.ended(cheap)["reason"] == "timeout"
-    for job in (named, cheap):
-        assert b"ckpt" not in fetch(node, f"/jobs/{job}/folder/archive")[2]
+    assert kept_files(node, named) | {"edited": b"2\n"} == WRITTEN
+    assert b"ckpt" not in fetch(node, f"/jobs/{cheap}/folder/archive")[2]
 
 
 def test_an_eviction(node, cluster):
@@ -194,4 +194,5 @@ def test_an_eviction(node, cluster):
     cluster.evict()
     until(lambda: f"pod/{plain.name}" not in cluster.objects())
     assert result(node, resumable)[:2] == (b"saved\n", 2)
-    assert "files_left_in_pool" in str(node.logs(costly, attempt=1))
+    assert node.ended(costly)["reason"] == "node_lost"
+    assert kept_files(node, costly) == {"last.pt": b"saved\n"}

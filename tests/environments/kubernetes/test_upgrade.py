@@ -17,7 +17,7 @@ from tests.integration.node_process import until
 @pytest.mark.parametrize("replaces_supervisor", [False, True])
 def test_pods_outlast_an_upgrade(cluster, tmp_path, replaces_supervisor):
     with in_network(os.getppid()):  # the cluster's has no route to the packages
-        installation = Installation(tmp_path / "python", checkout_of("0.8.0"))
+        installation = Installation(tmp_path / "python", checkout_of("0.9.0"))
     (packages,) = tmp_path.glob("python/lib/*/site-packages")
     (packages / "the-extra.pth").write_text(sysconfig.get_path("purelib"))
     node = PoolNode(tmp_path / "data", cluster, cluster.settings())
@@ -45,10 +45,8 @@ def test_pods_outlast_an_upgrade(cluster, tmp_path, replaces_supervisor):
         assert artifacts(node, named) == {"model": b"1\n2\n"}
         assert kept_files(node, resumable)["model"] == b"1\n2\n"
         assert node.job(plain)["notices"] == []
-        if replaces_supervisor:
-            assert kept_files(node, costly) == {"model": b"1\n2\n"}
-        else:
-            assert "files_left_in_pool" in str(node.job(costly)["notices"])
+        assert kept_files(node, costly)["model"] == b"1\n2\n"
+        assert node.job(costly)["notices"] == []
         until(lambda: not cluster.objects(), 90)
     finally:
         node.end()

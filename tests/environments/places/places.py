@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -26,8 +28,18 @@ from tests.support.parts import need
 
 _PATIENCE_S = 180
 _HALFWAY = Path(__file__).parents[1] / "programs/projects/halfway"
-_DERIVED = {"user": "USER 1001", "app": "WORKDIR /app"}
+_DERIVED = {"user": "USER 1001", "app": "WORKDIR /app", "train": 'CMD ["sh", "train.sh"]'}
 _COPIES = ("--set=checkpoint.copy_every=2s", "--set=node_lost=requeue")
+# It continues from its checkpoint, leaves a package too, and then ends as $ENDING says.
+TRAIN = """set -e
+mkdir -p checkpoints model node_modules; echo >node_modules/package
+last=$(cat checkpoints/last.json 2>/dev/null || echo 0); echo "from epoch $last"
+for epoch in $(seq $((last + 1)) "${EPOCHS:-3}"); do
+    echo "$epoch" | tee -a metrics.csv >checkpoints/last.json; sleep 1
+done
+echo trained | tee model/weights
+case $ENDING in success) ;; crash) exit 3 ;; *) sleep 3600 ;; esac
+"""
 
 
 class Place:
@@ -39,6 +51,12 @@ class Place:
 
     def flags(self, fault: str) -> tuple[str, ...]:
         return ()
+
+    def costly_flags(self) -> tuple[str, ...]:
+        return ("--set=checkpoint={}",)
+
+    def cancel(self, job: str) -> None:
+        self.node.call("POST", f"/jobs/{job}/cancel")
 
     def interrupt(self, job: str) -> str:
         self.node.call("POST", f"/jobs/{job}/hold")
@@ -134,9 +152,20 @@ class Pool(Remote):
     def flags(self, fault: str) -> tuple[str, ...]:
         return ("--pool", POOL, *(_COPIES if fault.startswith("lose") else ()))
 
+    def costly_flags(self) -> tuple[str, ...]:
+        self._engine.on_worker()
+        return ("--gpu", "1")
+
+    def evict(self, job: str) -> None:
+        self._engine.evict()
+
     def lose(self, job: str) -> str:
         self._engine.vanish()
         return job
+
+    def lose_after_model(self, job: str) -> str:
+        until(lambda: list(self.node.data.glob(f"pools/*/spool/{job}*/*/model/*")), 60)
+        return self.lose(job)
 
 
 class Pods(Pool):
@@ -181,6 +210,9 @@ def _engine_with_images() -> Iterator[Docker]:
         import_image(engine, "tools:test", tools)
         _docker(engine, "create", "--name", "base", "--workdir", "/app", "tools:test", "sh")
         _docker(engine, "cp", _HALFWAY, "base:/app/halfway")
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "train.sh").write_text(TRAIN)
+            _docker(engine, "cp", f"{folder}/train.sh", "base:/app/train.sh")
         for name, change in _DERIVED.items():
             _docker(engine, "commit", "--change", change, "base", f"{name}:test")
         yield engine
@@ -211,6 +243,8 @@ def in_pod(folder: Path, *, is_restricted: bool = False) -> Iterator[Place]:
         images = _docker(engine, "save", *(f"{name}:test" for name in ("tools", *_DERIVED)))
     with started(Kubernetes()) as cluster:
         cluster.images("import", "-", given=images)
+        gpus = json.dumps({"status": {"capacity": {"nvidia.com/gpu": "2"}}})
+        cluster.kubectl("patch", "node/127.0.0.1", "--subresource=status", "-p", gpus)
         template = {"spec": {"securityContext": {"runAsNonRoot": True}}} if is_restricted else {}
         if is_restricted:
             level = "pod-security.kubernetes.io/enforce=restricted"

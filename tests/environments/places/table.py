@@ -140,7 +140,15 @@ ROWS = (
         download=("--folder",),
         image="app",
         places=("docker", "pod"),
-        warnings={"pod": "JobD keeps only /jobd/work"},
+    ),
+    Row(
+        name="code-in-the-image-with-cwd",
+        start=f"{_ONCE.format('$PWD/step')}; ./halfway",
+        load="cat step",
+        flags=("--resumable", "--cwd", "/app"),
+        download=("--folder",),
+        image="app",
+        places=("docker", "pod"),
     ),
     Row(
         name="private-save",  # as safetensors writes it, followed by `shutil.copy`

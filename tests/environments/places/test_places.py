@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.environments.places.places import PLACES
 from tests.environments.places.table import ROWS
 from tests.environments.programs.table import HALFWAY
 from tests.environments.programs.ways import Shell
@@ -15,17 +14,6 @@ from tests.support.jobctl import Laptop
 
 PROJECTS = Path(__file__).parents[1] / "programs/projects"
 PATIENCE_S = 240
-
-
-@pytest.fixture(scope="module", params=PLACES)
-def place_name(request):
-    return request.param
-
-
-@pytest.fixture(scope="module")
-def place(place_name, tmp_path_factory):
-    with PLACES[place_name](tmp_path_factory.mktemp(place_name)) as ready:
-        yield ready
 
 
 def copy_of(row, shell, folder):

@@ -114,7 +114,11 @@ class Jobs:
         script = "echo weights >model.pt; mkdir hub; echo tag >hub/CACHEDIR.TAG"
         resumable, plain, cheap = [
             node.run(script, files=files, **keys)
-            for keys in ({"checkpoint": {"folder": True}}, {"checkpoint": {}}, {})
+            for keys in (
+                {"checkpoint": {"folder": True}},
+                {"checkpoint": {}, "artifacts": ["code"], "ignore": ["unwritten_artifacts"]},
+                {},
+            )
         ]
         assert kept_files(node, succeeded(node, resumable))["model.pt"] == b"weights\n"
         assert kept_files(node, succeeded(node, plain)) == {"model.pt": b"weights\n"}

@@ -31,7 +31,7 @@ RESUMABLE = {"checkpoint": {"folder": True}, "resources": {"gpu": 1}}
 
 @pytest.fixture(scope="module")
 def ray():
-    checkout_of("0.8.0")  # Ray's network has no package index
+    checkout_of("0.9.0")  # Ray's network has no package index
     with started(Ray(cpus=2)) as engine:
         yield engine
 
@@ -119,8 +119,8 @@ def test_a_shared_folder_outlives_its_file_set_and_the_other_folder(ray, tmp_pat
 
 
 @pytest.mark.parametrize("keeps_supervisor", [True, False])
-def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
-    installation = Installation(tmp_path / "python", checkout_of("0.8.0"))
+def test_a_gateway_of_0_9_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
+    installation = Installation(tmp_path / "python", checkout_of("0.9.0"))
     node, gate = PoolNode(tmp_path / "data", ray, ray.settings()), tmp_path / "gate"
     node.use_python(installation.python)
     script = f"cp data model; echo ready; until [ -e {gate} ]; do sleep 0.1; done"
@@ -143,13 +143,8 @@ def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
         for job in jobs:
             assert artifacts(node, succeeded(node, job)) == {"model": b"weights"}
             assert len(node.attempts(job)) == 1
-        notices = node.job(succeeded(node, unnamed))["notices"]
-        assert [each["code"] for each in notices] == ["files_left_in_pool"]
-        assert "use --get or --resumable" in notices[0]["remedy"]
-        for advised, read in ({"artifacts": ["model"]}, artifacts), (RESUMABLE, kept_files):
-            job = node.run(script, files=keys["files"], **{"resources": {"gpu": 1}} | advised)
-            assert read(node, succeeded(node, job))["model"] == b"weights"
-            assert not node.job(job)["notices"]
+        assert kept_files(node, succeeded(node, unnamed)) == {"model": b"weights"}
+        assert not node.job(unnamed)["notices"]
         for job, placement in zip(stored, ({"pool": POOL}, {}), strict=True):
             spec = ray.spec("cat data saved >model") | keys | {"placement": placement}
             job = succeeded(node, shared_files.resumed(node, job, **spec))
@@ -161,7 +156,7 @@ def test_a_gateway_of_0_8_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
         assert kept_files(node, job) == {"data": b"new\n"}
         assert kept_files(node, idle) == {"data": bytes(10**6)}
         copies = (shared_files.held_bytes(node) - before) // 10**6
-        assert copies == (2 if keeps_supervisor else 1)  # which stores all files that return
+        assert copies == 1
         assert gateway_of(ray, node) == gateway
     finally:
         node.end()

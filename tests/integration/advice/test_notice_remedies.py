@@ -142,7 +142,6 @@ WITHOUT_COMMAND = [
     "task_files_deleted",
     "unchecked_version",
     "uncollectable_artifact",
-    "uncollected_artifacts",
     "uncopied_checkpoint",
     "unmatched_artifacts",
     "unset_fields_become_set",

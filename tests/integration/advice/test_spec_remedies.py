@@ -232,13 +232,6 @@ def test_ignored_in_pool(spec, follow, words, old, new):
     follow(SUBMIT, editing(words, old, new))
 
 
-def test_unkept_folder(reader, follow):
-    reader.write({"train.py": ""})
-    pod = "jobctl run -d --image python --pool big --resumable --set 'ignore=[no_fitting_node]'"
-    step = typing("with --send and leave out --cwd", f"{pod} --send . -- python train.py")
-    follow(f"{pod} --cwd /app -- python train.py", step)
-
-
 def test_unmanaged_container(desk, follow):
     follow("jobctl run -d -- docker run --rm -e A=1 alpine echo hi", command())
 

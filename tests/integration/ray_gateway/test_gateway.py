@@ -26,7 +26,7 @@ from actors.backends.job_supervisor.pools.ray.locator import new_identity
 from actors.backends.ray_gateway import CERTIFICATE, wire
 from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
-from actors.core.files.work_port import ARCHIVE, ENTRIES, LEFT_FOLDER
+from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.launch import InPool, Launch, Python, SecretValues, Work
@@ -159,33 +159,57 @@ WRITES = (
 WRITTEN = ["best", "ckpt/last", "edited"]
 
 
+def writing(holder, directory, ending, artifacts=(), **in_pool):
+    sent = [FileEntry(f"jobd/work/{name}", "file") for name in ("code", "edited")]
+    (directory / ENTRIES).write_bytes(msgspec.msgpack.encode(sent))
+    fields = {"chunks": "", "has_volume": True, "first_folder": "", "artifacts": artifacts}
+    work, pool = Work(directory=str(directory), **fields), InPool(secret_paths=("key",), **in_pool)
+    secrets = SecretValues(in_files=("swordfish",))
+    return holder.attach(shell(WRITES + ending, work=work, pool=pool, secrets=secrets))
+
+
+def returned_files(holder, key):
+    top = holder.spool(key) / "work"
+    return sorted(str(each.relative_to(top)) for each in top.rglob("*") if not each.is_dir())
+
+
 @pytest.mark.sampled
 @pytest.mark.parametrize(
-    ("ending", "fields", "terms", "returned"),
+    ("ending", "artifacts", "costly_after_ms", "returned"),
     [
-        ("exit 0", {}, (0, 0), WRITTEN),
-        ("exit 0", {}, (600_000, 0), None),
-        ("touch out", {"artifacts": ("out",)}, (0, 0), None),
-        ("touch out; exit 1", {"artifacts": ("out",)}, (0, 0), [*WRITTEN, "out"]),
-        ("kill $PPID; sleep 600", {"artifacts": ("out",)}, (0, 0), WRITTEN),
-        ("exit 0", {"artifacts": ("out",)}, None, WRITTEN),
-        ("exit 0", {}, (0, 5), "the holder's share for files is 5 B"),
+        ("touch out", ("out",), 0, WRITTEN),
+        ("exit 0", (), 0, WRITTEN),
+        ("exit 0", (), 600_000, []),
+        ("touch out; exit 1", ("out",), 0, [*WRITTEN, "out"]),
+        ("kill $PPID; sleep 600", ("out",), 0, WRITTEN),
+        ("exit 0", ("out",), 600_000, WRITTEN),
     ],
 )
-def test_costly_work_returns_what_it_wrote(holder, tmp_path, ending, fields, terms, returned):
-    sent = [FileEntry(f"jobd/work/{name}", "file") for name in ("code", "edited")]
-    (tmp_path / ENTRIES).write_bytes(msgspec.msgpack.encode(sent))
-    work = Work(directory=str(tmp_path), chunks="", has_volume=True, first_folder="", **fields)
-    pool = InPool(secret_paths=("key",), folder_terms=terms)
-    secrets = SecretValues(in_files=("swordfish",))
-    key = holder.attach(shell(WRITES + ending, work=work, pool=pool, secrets=secrets))
-    assert holder.end_of(key).has_folder_terms == bool(terms)
-    if isinstance(returned, list):
-        with tarfile.open(holder.spool(key) / LEFT_FOLDER) as archive:
-            assert (archive.getnames(), holder.warnings) == (returned, {})
-    else:
-        assert not (holder.spool(key) / LEFT_FOLDER).exists()
-        assert returned in holder.warnings[key] if returned else not holder.warnings
+def test_costly_work_returns_what_it_wrote(
+    holder, tmp_path, ending, artifacts, costly_after_ms, returned
+):
+    key = writing(holder, tmp_path, ending, artifacts, folder_terms=(costly_after_ms, 0))
+    assert holder.end_of(key).has_folder_terms
+    assert (returned_files(holder, key), holder.warnings) == (returned, {})
+
+
+def test_a_low_disk_takes_the_artifacts_and_the_small_files(holder, tmp_path, monkeypatch):
+    shrink_disk(monkeypatch, tmp_path, 10_000_000)
+    script = "head -c 6000000 /dev/zero | tee large >out"
+    key = writing(holder, tmp_path, script, ("out",), folder_terms=(0, 0))
+    assert not holder.end_of(key).artifacts_error
+    assert (tmp_path / ARCHIVE).stat().st_size > 6_000_000
+    assert returned_files(holder, key) == WRITTEN
+    assert holder.warnings[key].startswith("the job's folder lacks large: the disk")
+
+
+def test_a_killed_keeper_leaves_the_last_regular_copy(holder, tmp_path):
+    script = f"until [ -e {tmp_path}/gate ]; do sleep 0.1; done; echo >late; kill -KILL $PPID"
+    key = writing(holder, tmp_path, script, folder_terms=(0, 0), copy_every_ms=200)
+    until(lambda: returned_files(holder, key) == WRITTEN)
+    (tmp_path / "gate").touch()
+    assert not holder.end_of(key).has_folder_terms
+    assert returned_files(holder, key) == WRITTEN
 
 
 def run_python_job(holder):

@@ -29,7 +29,7 @@ class Wire:
 
     async def run(self, pod, arguments, *, stdin=(), take, is_long):
         script = SCRIPT.replace("ROOT=/carried/root", f"ROOT={self.top.parent}")
-        tools = 'for t in find stat tar; do alias $t="busybox $t"; done\n'
+        tools = 'for t in awk find stat tar; do alias $t="busybox $t"; done\n'
         command = ["busybox", "sh", "-c", tools + script, "jobd", *map(str, arguments)]
         done = subprocess.run(command, input=b"".join(stdin), capture_output=True, check=True)
         self.sent.append(done.stdout)
@@ -39,7 +39,7 @@ class Wire:
     def post(self, op, **fields):
         pass
 
-    async def send(self, op, piece):
+    async def send(self, op, piece, part):
         self.sent.append(piece)
 
 
@@ -49,8 +49,8 @@ def test_a_later_copy_moves_only_the_changes(tmp_path, pool):
     (held := tmp_path / "job/checkpoint").mkdir(parents=True)
     launch = Launch(argv=(), checkpoint=str(held))
     handover = Handover("a", launch, str(tmp_path), 0, may_start=False, instance="")
-    wire, wanted = Wire(folder.parent, handover), {"copy_every_s": 0, "left_out": []}
-    state = SavedState(wire, wanted | {"folders": ["checkpoint"]}, folder.parent)
+    wire = Wire(folder.parent, handover)
+    state = SavedState(wire, folder.parent, ["checkpoint"], ())
     if pool == "kubernetes":
         state = PodState(wire, None, handover, SimpleNamespace())
 

@@ -1,7 +1,7 @@
 """Rule 4: a workspace is one lasting folder on one node, and any other new run gets a fresh folder.
 
 A script runs twice on real nodes. It prints its path, its code, and the notes of earlier runs. The
-oracle knows only that output and the page of rules. Workspaces refuse the other job types, pools
+oracle knows only that output and the page of rules. Workspaces refuse the other job types
 and definitions, and need every node to be upgraded, which `tests/unit/rules` checks.
 """
 

@@ -152,7 +152,7 @@ def test_a_pod_gets_a_relative_volume_only_as_a_copy(served, jobctl, tmp_path, m
     Path("out").mkdir()
     spec = {"name": "a", "type": "container", "image": "a", "placement": {"pool": "k8s"}}
     Path("a.yaml").write_text(json.dumps(spec | {"volumes": ["./out:/app"], "cwd": "/app"}))
-    assert "uncollected_artifacts" not in jobctl("run", "-d", "-f", "a.yaml", code=0).err
+    jobctl("run", "-d", "-f", "a.yaml", code=0)
     assert changes_of(spec_of(served, newest(served))) == {"/app": "out"}
     with pytest.raises(InvalidSpec, match="give a relative path"):
         job_from_mapping(spec | {"volumes": ["./out:/out", "cache:/cache"]}, now_ms=0)

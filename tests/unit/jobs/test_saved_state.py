@@ -71,7 +71,6 @@ from tests.unit.retention.records import (
     PC,
     RESULT,
     RESUMABLE,
-    SENT,
     SET,
     THIRD,
     VOTER,
@@ -560,12 +559,6 @@ def test_an_ended_attempt_records_no_copy():
     assert record_copy(store(open_attempt()), ATTEMPT, "full", END) is None
 
 
-def in_pod(state="running", **fields):
-    return job(
-        state, **{"type": "container", "placement": IN_POOL, "checkpoint": RESUMABLE} | fields
-    )
-
-
 PROBLEM = with_copies(problem="full")
 
 
@@ -574,11 +567,6 @@ PROBLEM = with_copies(problem="full")
         "a running job has no copy": (RUNNING | PROBLEM, "uncopied_checkpoint"),
         "it has ended since": (FAILURE | PROBLEM, None),
         "all is well": (RUNNING, None),
-        "a Pod starts outside its folder": (in_pod(), "unkept_folder"),
-        "it starts inside": (in_pod(files=SENT), None),
-        "it has succeeded": (in_pod("succeeded"), None),
-        "it saves to its checkpoint": (in_pod(checkpoint=CHECKPOINT), None),
-        "it runs on a node": (in_pod(placement=Placement()), None),
     }
 )
 def test_the_notice_about_copies(records, code):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from actors.core.job.files.workspace import why_unreturned
 from actors.core.job.files.workspace_life import (
     create,
     delete,
@@ -17,6 +18,7 @@ from actors.core.store.txn import Txn
 from actors.errors import Conflict, JobdError, NotFound
 from actors.model import keys
 from actors.model.node import NodeProfile
+from actors.model.pool import PoolLease
 from actors.model.resources import Resources
 from actors.model.spec import Placement
 from tests.support.tables import table
@@ -43,6 +45,7 @@ from tests.unit.retention.records import (
     write,
 )
 
+IN_POOL = Placement(pool="big")
 KEY = keys.workspace("w")
 MOVED = workspace(node=VOTER, generation=3, left={PC: 2})
 
@@ -147,6 +150,11 @@ UNFIT = node(PC, profile=NodeProfile(1, Resources(), ("js",)))
         "behind one whose time has come": (in_line(**LATER), {}, (JOB, THIRD)),
         "a resume of the newest run": (in_line("failed"), {"resumes": JOB}, (THIRD,)),
         "an isolated run after a plain one": (in_line(), {"isolated": True}, (JOB, THIRD)),
+        "a run in a pool that its node holds": (
+            in_line() | {keys.pool("big"): PoolLease(PC, "", 0)},
+            {"placement": IN_POOL},
+            (JOB, THIRD),
+        ),
         "a run that moves the workspace": (
             workspace() | UNFIT,
             {"placement": Placement(node=VOTER)},
@@ -163,6 +171,12 @@ def test_where_a_run_joins_the_line(records, fields, line):
     assert new_run(records, **fields) == line
 
 
+def test_a_run_in_a_pool_fails_if_its_files_return_to_another_node():
+    records = in_line(placement=IN_POOL)
+    problems = [why_unreturned(store(records), records[keys.spec(JOB)], e) for e in (PC, VOTER)]
+    assert [bool(problem) for problem in problems] == [False, True]
+
+
 RESUME = {"resumes": JOB}
 
 
@@ -171,6 +185,11 @@ RESUME = {"resumes": JOB}
         "the workspace is unknown": ({}, {}, "no workspace"),
         "its node was removed": (workspace() | removed(PC), {}, "has been removed"),
         "its node can't run the job": (in_line() | UNFIT, {}, "can never run"),
+        "another node holds its pool": (
+            workspace() | node(VOTER) | {keys.pool("big"): PoolLease(VOTER, "", 0)},
+            {"placement": IN_POOL},
+            "holds the pool big",
+        ),
         "the resumed job has gone": (workspace(), RESUME, "no longer exists"),
         "it ran elsewhere": (workspace() | job("failed"), RESUME, "didn't run in a workspace"),
         "it hasn't finished": (in_line(), RESUME, "has not finished"),

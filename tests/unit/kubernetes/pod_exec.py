@@ -48,7 +48,7 @@ class LocalExec:
     """Runs the sidecar's real script with BusyBox, in a folder that stands for the Pod's volume."""
 
     def __init__(self, top):
-        tools = 'for tool in find stat tar; do alias $tool="busybox $tool"; done\n'
+        tools = 'for tool in awk find stat tar; do alias $tool="busybox $tool"; done\n'
         self._script = tools + SCRIPT.replace(TOP, str(top))
 
     async def execute(self, path, query, stdin, take, silent_s):

@@ -34,7 +34,7 @@ def fetch(api, directory):
 
 
 def test_a_fetched_artifact_matches_its_pattern(tmp_path):
-    assert fetch(Exec(), tmp_path) is True
+    assert fetch(Exec(), tmp_path) == (["/jobd/work/out"], False)
 
 
 def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
@@ -47,7 +47,9 @@ def test_artifacts_do_not_fill_the_disk_of_the_node(tmp_path, monkeypatch):
 
 def test_slow_patterns_do_not_hold_the_loop(tmp_path, monkeypatch):
     threads = []
-    monkeypatch.setattr(Patterns, "covers", lambda *_: threads.append(threading.current_thread()))
+    monkeypatch.setattr(
+        Patterns, "covers", lambda *_: not threads.append(threading.current_thread())
+    )
     fetch(Exec(), tmp_path)
     assert threads and threading.current_thread() not in threads
 

@@ -55,10 +55,10 @@ class Job:
         launch = replace(launch_of("", work=work, cwd="/app"), **fields)
         cluster = SimpleNamespace(sidecars=Sidecars(LocalExec(self.directory)), events=None)
         attempt = PodAttempt(cluster, Handover("a", launch, str(self.directory), 0, False, ""))
-        is_missing, error = asyncio.run(attempt._fetch_artifacts(FINISHED))
+        collected, error = asyncio.run(attempt._fetch_artifacts(FINISHED))
         assert not error
         with tarfile.open(self.directory / ARCHIVE) as tar:
-            return is_missing, {
+            return collected.has_unmatched, {
                 each.name.removeprefix("./"): tar.extractfile(each).read()
                 if each.isreg()
                 else each.linkname or each.type

@@ -14,7 +14,7 @@ from actors.backends.job_supervisor.pools.port import End
 from actors.backends.job_supervisor.pools.runner import Pools
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import chunks_of
-from actors.core.supervisor.launch import InPool, Launch, SecretValues
+from actors.core.supervisor.launch import FolderTerms, InPool, Launch, SecretValues
 from actors.core.supervisor.log_record import STDERR, STDOUT, SUPERVISOR, decode_record
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
@@ -209,6 +209,25 @@ def test_the_log_is_exact_wherever_supervisors_are_killed(tmp_path, monkeypatch,
         assert logged(tmp_path, stream) == data.replace(SECRET.encode(), b"***")
     assert asked == sorted(asked)
     assert asked[-1] > 0
+
+
+@pytest.mark.parametrize(
+    ("ran_ms", "has_returned", "is_warned"),
+    [(60_000, False, True), (60_000, True, False), (50_000, False, False)],
+)
+def test_costly_work_is_warned_if_it_ends_without_a_last_copy(
+    tmp_path, ran_ms, has_returned, is_warned
+):
+    launch = Launch(argv=("true",), pool=InPool(gpus=1, folder_terms=FolderTerms(60_000)))
+    supervisor = Supervisor(tmp_path, launch)
+    supervisor.runner.started(KEY, ran_ms)
+    supervisor.runner.ended(KEY, End("lost", has_folder_terms=has_returned))
+    assert bool(supervisor.exit.notices) is is_warned
+
+
+def test_a_missing_checkpoint_fails_a_success_and_keeps_the_reason_of_a_failure():
+    assert End("exit", code=0).without_state(LAUNCH, "full").artifacts_error
+    assert not End("oom").without_state(LAUNCH, "full").artifacts_error
 
 
 def test_files_that_stay_in_the_pool_become_a_notice(tmp_path):

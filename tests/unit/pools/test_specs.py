@@ -88,44 +88,6 @@ def test_a_hint_is_accepted_with_a_warning(keys, executor, warned):
 
 
 @pytest.mark.parametrize(
-    ("keys", "warns"),
-    [
-        ({}, True),
-        ({"cwd": "/app", "artifacts": ["model"]}, True),
-        ({"files": [{"secret": "key", "target": "/etc/key"}]}, True),
-        ({"artifacts": ["model"]}, False),
-        ({"cwd": "/jobd/work/src"}, False),
-        ({"checkpoint": {}}, False),
-        ({"placement": {}}, False),
-    ],
-)
-def test_a_resumable_pod_that_starts_outside_its_folder_gets_a_warning(keys, warns):
-    warnings = []
-    spec = CONTAINER | {"checkpoint": {"folder": True}} | keys
-    parsed(spec, partial(parse_job, warnings=warnings))
-    if {"cwd", "artifacts"} <= keys.keys():
-        assert "collects artifacts only from /jobd/work" in warnings.pop().message
-    assert ["keeps only /jobd/work" in each.message for each in warnings] == [True] * warns
-
-
-@pytest.mark.parametrize(
-    ("volume", "paths", "warns"),
-    [
-        ("/app", ["model/", "*.png"], False),
-        ("/app/model", ["./model/"], False),
-        ("/app/model", ["model", "log"], True),
-        ("/out", ["model"], True),
-    ],
-)
-def test_a_pod_is_warned_only_of_artifacts_outside_its_volumes(volume, paths, warns):
-    warnings, artifacts = [], {"paths": paths, "changes": [{"path": volume, "to": "src"}]}
-    parsed(
-        CONTAINER | {"cwd": "/app", "artifacts": artifacts}, partial(parse_job, warnings=warnings)
-    )
-    assert ["collects artifacts only" in each.message for each in warnings] == [True] * warns
-
-
-@pytest.mark.parametrize(
     "keys",
     [
         {"files": [{"secret": "key"}]},

@@ -26,7 +26,6 @@ from actors.core.job.kept_files.artifacts import (
 from actors.core.job.kept_files.folder_fate import (
     Stay,
     folder_fate,
-    is_left_in_pool,
     was_given_up,
     with_recorded_times,
 )
@@ -183,36 +182,6 @@ NO_FILES, CARRIED, NOT_CARRIED = (
 )
 def test_the_fate_of_a_folder(attempt, facts, fate):
     assert folder_fate(*attempt, **facts) == fate
-
-
-def in_pool(how="success", ms=1000, **fields):
-    return ended(how, ms, **{"placement": IN_POOL, "files": SENT, "gpu": GPU} | fields)
-
-
-def with_folder_terms(spec_, exit_, ending):
-    return spec_, replace(exit_, has_folder_terms=True), ending
-
-
-@table(
-    {
-        "a training with sent code": (in_pool(), True),
-        "a failed training": (in_pool("failure"), True),
-        "a cancelled training": (in_pool("cancel"), True),
-        "an interrupted training goes on": (in_pool("drain"), False),
-        "it was cancelled before it started": (in_pool("cancel", started_ms=0), False),
-        "a check that has to be repeated": (in_pool("failure", poll=Poll()), False),
-        "a node keeps the folder": (in_pool(placement=Placement()), False),
-        "no code was sent": (in_pool(files=()), False),
-        "a function returns its result": (in_pool(backend=FUNCTION), False),
-        "it names its artifacts": (in_pool(artifacts=MODEL), False),
-        "a resumable folder comes back": (in_pool(checkpoint=RESUMABLE), False),
-        "the files stay in its cwd": (in_pool(cwd="/mnt"), False),
-        "it merely ran for long": (in_pool(ms=HOUR, gpu=None), False),
-        "the pool has seen to its folder": (with_folder_terms(*in_pool()), False),
-    }
-)
-def test_who_is_warned_of_files_left_in_a_pool(attempt, is_warned):
-    assert is_left_in_pool(*attempt) is is_warned
 
 
 OWN, ON_NODE, SHARED, CARRIES, APART = QUESTIONS = (

@@ -27,6 +27,7 @@ from actors.errors import Conflict
 from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.leftovers import Leftovers, Unsaved
+from actors.model.spec import Placement
 from tests.support.tables import table
 from tests.unit.retention.records import (
     ATTEMPT,
@@ -204,6 +205,13 @@ USED = replace(JOB_FOLDER, work_ms=HOUR)
     {
         "a cheap failure": (job("failed"), OWN_FOLDER, DAY, CHEAP, "failed"),
         "costly work": (job(), TRAINED, DAY, COSTLY_RESULT, "left"),
+        "costly work in a pool": (
+            job(placement=Placement(pool="big")),
+            TRAINED,
+            DAY,
+            (Worth.OVERDUE, Worth.OVERDUE),
+            "left",
+        ),
         "left files don't displace failures": (job(), marker(is_left=True), DAY, CHEAP, "quick"),
         "a job folder without work": (
             SUCCESS,

@@ -64,7 +64,6 @@ SAVED = ("saved job", "schedule")
 ALONE = ("job", *SAVED)
 PLACED = (*ALONE, *STEPS, "hook")  # a broadcast has no placement
 CONTAINER = {"name": "a", "type": "container", "image": "alpine"}
-POD = CONTAINER | {"placement": {"pool": "big"}, "cwd": "/app"}
 SCRIPT = {"name": "a", "type": "js"}
 WEBHOOK = {"name": "a", "webhook": {"url": "https://example.com"}, "on": "jobd:job:failed"}
 REUSED_GPU = {"reuse": True, "resources": {"gpu": 1}}
@@ -371,9 +370,7 @@ ROWS = {
     ],
     "syntax_error": in_jobctl("apply", FUNCTION | {"code": "def f(:", "trigger": "manual"}),
     "taken_name": in_jobctl("plan", pipeline(schedule="@daily"), [("POST /jobs", NIGHTLY)]),
-    "uncollected_artifacts": job(POD | {"artifacts": ["out"]}, PLACED),
     "unexpanded_variable": anywhere(environment={"DATA": "$DISK/data"}),
-    "unkept_folder": job(POD | {"checkpoint": {"folder": True}}, PLACED),
     "unknown_code": [
         case._replace(provoke=partial(with_misspelt_code, case.provoke))
         for case in (*job(JOB, function={"priority": 1}), *trigger("a"))

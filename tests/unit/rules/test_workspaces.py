@@ -314,7 +314,6 @@ def test_each_disk_alert_has_room_for_the_line_of_the_largest_workspace(used):
         "--tasks 2",
         "--cache 1d",
         "--set checkpoint.copy_every=1h",
-        "--pool ray",
         "-d --name nightly --every 1d",
     ],
 )
@@ -323,8 +322,7 @@ def test_work_that_needs_fresh_folders_is_refused_before_a_workspace_exists(
 ):
     monkeypatch.chdir(tmp_path)
     ran = jobctl("run", "--workspace", ".", *flags.split(), "--", "echo", "{lr}")
-    remedy = "leave out the pool" if "--pool" in flags else "--project"
-    assert ran.code and "workspace" in ran.err and remedy in ran.err
+    assert ran.code and "workspace" in ran.err and "--project" in ran.err
     assert not any(tmp_path.iterdir()) and not served.api("GET", "/workspaces").json["items"]
 
 
@@ -351,19 +349,18 @@ CONTAINER = {"name": "j", "type": "container", "image": "alpine", "workspace": {
 
 
 @pytest.mark.parametrize("more", [{}, {"artifacts": ["model"]}])
-def test_a_container_gets_a_workspace_only_once_all_nodes_are_upgraded(served, more):
+def test_containers_and_pools_get_a_workspace_only_once_all_nodes_are_upgraded(served, more):
     set_level(served, 12)
     served.api("PUT", f"/workspaces/{ID}", {"folder": "/birds"})
-    for spec, is_refused in (JOB, False), (CONTAINER, True):
+    in_pool = JOB | {"placement": {"pool": "big"}}
+    for spec, is_refused in (JOB, False), (CONTAINER, True), (in_pool, True):
         # The replica makes this check, but that of these tests doesn't.
         key = keys.spec(served.api("POST", "/jobs", spec | more).json["id"])
         txn = Txn((), ((key, encode(served.node.state.get(key).record)),))
         assert bool(not_yet(served.node.state, txn)) == is_refused
 
 
-@pytest.mark.parametrize(
-    "more", [{"tasks": 2}, {"trigger": {"every": "1h"}}, {"placement": {"pool": "big"}}]
-)
+@pytest.mark.parametrize("more", [{"tasks": 2}, {"trigger": {"every": "1h"}}])
 def test_a_container_has_no_workspace_where_a_command_has_none(served, more):
     said = str(served.api("POST", "/jobs", CONTAINER | more).json)
     assert "$.workspace" in said and "--project" not in said

@@ -1,6 +1,7 @@
 """The holder's copy of the saved state of an attempt in a pool.
 
 It lives in the job's ordinary folders, so the rest of the node treats it as any other checkpoint.
+The attempt's other files have a second copy. That is in the spool, like the folder of a command.
 
 Invariants
 1. A folder is replaced in one step, and only by a copy that is complete and synced.
@@ -28,15 +29,24 @@ from typing import BinaryIO, Final
 
 import msgspec
 
-from actors.backends.disks.disk import check_room, link_or_copy, sync_path
+from actors.backends.disks.disk import (
+    bytes_until_low,
+    check_not_low,
+    check_room,
+    link_or_copy,
+    sync_path,
+)
 from actors.backends.disks.syncfs import sync_file_system
 from actors.backends.job_files.linked_files import keep_links
-from actors.backends.job_supervisor.incoming import incoming
+from actors.backends.job_supervisor.incoming import RoomCheck, incoming
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, Handover
+from actors.backends.job_supervisor.spool import left_directory
 from actors.backends.reports.copy_report import delete_report, write_report
+from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.settling import Cut, Stamps, folders_of
+from actors.core.files.work_port import LEFT_FOLDER
 from actors.core.python.variables import ARGUMENT_FILES
 from actors.core.supervisor.launch import InPool, Launch
 from actors.folders.removing import remove_tree
@@ -57,19 +67,42 @@ def _left_out(launch: Launch) -> list[str]:
     return [posixpath.normpath(posixpath.join(WORK, each)) for each in inside]
 
 
+def room_for_other_files(directory: str) -> int:
+    """Return how large a copy may be. It briefly takes twice its size."""
+    with suppress(OSError):
+        return bytes_until_low(Path(directory)) // 2
+    return 0
+
+
+def hand_over_folder(directory: str, launch: Launch) -> str:
+    """Return where an ended attempt has its other files, unless they join its job's folder."""
+    if Path(directory, LEFT_FOLDER).exists():
+        return str(Path(directory, LEFT_FOLDER))
+    if not launch.folder:
+        return left_directory(directory)
+    if (from_container := Path(directory, WORK, FROM_CONTAINER)).exists():
+        with suppress(OSError):
+            _exchange(from_container, Path(launch.folder, FROM_CONTAINER))
+    return ""
+
+
 class HeldState:
     """`folders` are its places on this disk, by their names in the archive."""
 
-    def __init__(self, handover: Handover) -> None:
+    def __init__(self, handover: Handover, *, is_other: bool = False) -> None:
         launch = handover.launch
         places = {CHECKPOINT: launch.checkpoint, WORK: launch.folder}
+        if is_other:
+            places = {WORK: f"{handover.directory}/{WORK}"}
         self.folders = {name: Path(place) for name, place in places.items() if place}
-        self.left_out = _left_out(launch)
+        self.left_out = [] if is_other else _left_out(launch)
         pool = launch.pool or InPool()
         self.is_elsewhere = pool.is_adopted and pool.continues
         self._key = handover.key
-        self._is_container = launch.container is not None
-        self._archive = Path(handover.directory, "state.tar")
+        self._is_other = is_other
+        self._check_room = check_not_low if is_other else check_room
+        self._keeps_links = launch.container is not None or is_other
+        self._archive = Path(handover.directory, "other.tar" if is_other else "state.tar")
 
     def files(self) -> list[StateFile]:
         """List the state with which the attempt starts. It blocks, and raises OSError."""
@@ -79,7 +112,7 @@ class HeldState:
 
     def receiving(self) -> AbstractContextManager[BinaryIO]:
         """Open the file for an archive from the pool."""
-        return incoming(self._archive, keeps_reserve=True)
+        return incoming(self._archive, keeps_reserve=True, check=self._check_room)
 
     def report(self, problem: str, busy: str = "") -> None:
         """Tell the node why there is no new regular copy, or with "" that one has arrived."""
@@ -90,11 +123,12 @@ class HeldState:
         """Replace the folders with the received archive, unless cancelled. Raises CopyError."""
         try:
             draft, busy = await asyncio.to_thread(self._unpack)
-            delete_report(self.folders[CHECKPOINT])
+            if not self._is_other:
+                delete_report(self.folders[CHECKPOINT])
             for name, folder in self.folders.items():
                 _exchange(draft / name, folder)
                 sync_path(folder.parent)
-            if is_last:
+            if is_last and not self._is_other:
                 self._archive.with_name(HAS_LAST_STATE).touch()
             else:
                 self.report("", busy)
@@ -107,12 +141,16 @@ class HeldState:
             await asyncio.to_thread(_remove, list(self._beside.glob(f"{self._prefix}*")))
 
     @property
+    def _first_folder(self) -> Path:
+        return next(iter(self.folders.values()))
+
+    @property
     def _beside(self) -> Path:
-        return self.folders[CHECKPOINT].parent
+        return self._first_folder.parent
 
     @property
     def _prefix(self) -> str:
-        return f"{_DRAFT}{self.folders[CHECKPOINT].name}."
+        return f"{_DRAFT}{self._first_folder.name}."
 
     def _unpack(self) -> tuple[Path, str]:
         """Return the new copy, and the names of its busy files."""
@@ -125,21 +163,26 @@ class HeldState:
         cut, written = Cut({}), {}
         with self._archive.open("rb") as file:
             for member in (archive := TarReader(file)):
-                name = member.name = member.name.rstrip("/")
+                name = member.name = member.name.removeprefix("./").rstrip("/")
                 if name == CUT:
                     cut = _cut_of(archive.read(_CUT_BYTES))
                     continue
                 if f"{name}/".startswith(skipped) or (name in made and member.isdir()):
                     continue
-                paths = (name, member.linkname) if member.islnk() else (name,)
+                if self._is_other and name.startswith(f"{WORK}/"):  # only files are sent
+                    _add_folders(name, draft, made)
+                paths = [name]
+                if member.islnk():
+                    member.linkname = member.linkname.removeprefix("./")
+                    paths.append(member.linkname)
                 if any(posixpath.dirname(path) not in made for path in paths):
                     raise tarfile.ReadError(f"{name!r} is outside the job's folders")
-                if member.issym() and not self._is_container:
+                if member.issym() and not self._keeps_links:
                     member.linkname = local_target(member.linkname, self.folders)
                 if member.isdir():
                     (draft / name).mkdir()
                     made[name] = member
-                elif _write(archive, member, draft):
+                elif _write(archive, member, draft, self._check_room):
                     self._stamp(member, draft)
                     written[name] = member
         for name, size_bytes in cut.lengths:
@@ -211,11 +254,18 @@ def open_to_all(mode: int) -> int:
     return (mode >> 6 & 0o7) * 0o111
 
 
-def _write(archive: TarReader, member: tarfile.TarInfo, draft: Path) -> bool:
+def _add_folders(name: str, draft: Path, made: dict[str, tarfile.TarInfo | None]) -> None:
+    """Create the folders above a file. That fails if a link or `..` is among them."""
+    for folder in sorted(folders_of([name]) - made.keys()):
+        (draft / folder).mkdir()
+        made[folder] = None
+
+
+def _write(archive: TarReader, member: tarfile.TarInfo, draft: Path, check: RoomCheck) -> bool:
     """Create a file or a link, and return whether it needs a time of its own."""
     place = draft / member.name
     if member.isreg():
-        check_room(draft, member.size)
+        check(draft, member.size)
         with place.open("xb") as file:
             file.writelines(iter(archive.read, b""))
     elif member.issym():

@@ -16,13 +16,14 @@ from typing import Final, NamedTuple, cast, get_args
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.attempt import Attempt
+from actors.backends.job_supervisor.pools.held_state import hand_over_folder
 from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, PROGRESS_STREAM, End, Handover
 from actors.backends.job_supervisor.pools.trail import Trail, read_trail, write_trail
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
-from actors.core.files.work_port import LEFT_FOLDER
 from actors.core.supervisor.log_record import MISSING, PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ExitReason
+from actors.model.notice import Notice
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _TRAIL_BYTES: Final = 1024 * 1024  # of the log between two updates of the trail
@@ -55,6 +56,7 @@ class Pooled:
         self.attempt = attempt
         self.stop: Stop | None = None
         self.has_started = False
+        self._started_at = 0.0
         self.overdue: Stop | None = None  # applies if it turns out to be waiting still
         launch = attempt.launch
         # Without its launch, an attempt's secrets are unknown and can't be masked.
@@ -95,7 +97,7 @@ class Pooled:
     def started(self, ran_ms: int) -> None:
         """Note that it runs."""
         if not self.has_started:
-            self.has_started = True
+            self.has_started, self._started_at = True, time.monotonic() - ran_ms / 1000
             self.attempt.started(_SPAWNED, time.time_ns() // 1_000_000 - max(0, ran_ms))
 
     def wrote(self, position: int, stream: int, data: bytes) -> None:
@@ -138,6 +140,18 @@ class Pooled:
             with suppress(OSError):  # the earlier trail stays correct
                 write_trail(self.attempt.directory, self._trail)
 
+    def left_behind(self, text: str) -> None:
+        """Warn that some of its files can't be copied out of the pool."""
+        remedy = "if you need these files, remove the cause and run the job again"
+        self.attempt.warn(Notice("files_left_in_pool", text, remedy))
+
+    def _may_have_costly_files(self) -> bool:
+        """Most jobs that get no folder and no GPU write nothing, even if they run for long."""
+        work, pool = self.attempt.launch.work, self.attempt.launch.pool
+        if not (self.has_started and pool and pool.folder_terms and (work or pool.gpus)):
+            return False
+        return 1000 * (time.monotonic() - self._started_at) >= pool.folder_terms.costly_after_ms
+
     def ended(self, end: End) -> None:
         """Report its end."""
         attempt = self.attempt
@@ -147,7 +161,8 @@ class Pooled:
             attempt.blame(end.reason, "")
         if not self._has_launch and end.reason != "lost":
             attempt.note("the end of its log was left out, because its secrets couldn't be masked")
-        folder = Path(attempt.directory, LEFT_FOLDER)
+        if not end.has_folder_terms and self._may_have_costly_files():
+            self.left_behind("the job ended too suddenly to return the files since its last copy")
         attempt.unfinished = end.unfinished
         attempt.ended(
             end.reason,
@@ -161,8 +176,7 @@ class Pooled:
             artifacts_error=end.artifacts_error,
             output_error=end.output_error,
             warning=end.warning,
-            has_folder_terms=end.has_folder_terms,
             skipped_caches=end.skipped_caches,
             lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
-            left_in=str(folder) if folder.exists() else "",
+            left_in=hand_over_folder(attempt.directory, attempt.launch),
         )

@@ -51,8 +51,8 @@ class End(NamedTuple):
     A `lost` attempt has the obstacle `not_started` only if its job has never run and never will.
     Even a job that isn't idempotent then gets another attempt.
 
-    With `has_folder_terms`, the pool has followed `actors/core/files/pool_folder.py`: the written
-    files are in `LEFT_FOLDER` of the attempt's directory, or `left_behind` has said why not.
+    With `has_folder_terms`, the pool has returned all the other files that it should
+    (`job_files/other_files.py`), or `left_behind` has named the missing ones.
     """
 
     reason: ExitReason
@@ -72,9 +72,9 @@ class End(NamedTuple):
     unfinished: str = ""
 
     def without_state(self, launch: Launch, cause: object) -> End:
-        """Add that the last save is missing. A resumable job's artifacts are part of it."""
+        """Add that the last save is missing. That fails a success, and any resumable job."""
         why = f"its latest checkpoint can't be copied out of the pool: {cause}"
-        if launch.folder:
+        if launch.folder or (self.reason, self.code) == ("exit", 0):
             return self._replace(artifacts_error=why)
         return self._replace(detail="; ".join(filter(None, (self.detail, why))))
 

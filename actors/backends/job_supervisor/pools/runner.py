@@ -248,8 +248,8 @@ class Pools:
 
     def left_behind(self, key: str, text: str) -> None:
         """Warn that some of an attempt's files can't be copied out of the pool."""
-        remedy = "if you need these files, remove the cause and run the job again"
-        self.warned(key, Notice("files_left_in_pool", text, remedy))
+        if (pooled := self._held.get(key)) is not None:
+            pooled.left_behind(text)
 
     def ended(self, key: str, end: End) -> None:
         """Report how an attempt has ended."""

@@ -9,7 +9,7 @@ import asyncio
 import io
 import os
 import tarfile
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
@@ -92,17 +92,6 @@ async def send_matches(
     return await asyncio.to_thread(_pack, _Stream(channel, part), wanted)
 
 
-async def send_files(channel: Channel, part: str, top: Path, paths: Iterable[str]) -> None:
-    """Send some files of a folder. Raises OSError and TarError."""
-    stream = _Stream(channel, part)
-
-    def pack() -> None:
-        with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
-            _add(archive, ((path, top / path) for path in paths), [])
-
-    await asyncio.to_thread(pack)
-
-
 def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
         for top, patterns in wanted.items():
@@ -113,16 +102,9 @@ def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
 
 def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> None:
     unreadable: list[str] = []
-    paths = _matches(top, patterns, unreadable)
-    _add(archive, ((path, _source(top, path, patterns)) for path in paths), unreadable)
-
-
-def _add(
-    archive: tarfile.TarFile, sources: Iterable[tuple[str, Path]], unreadable: list[str]
-) -> None:
-    for path, source in sources:
+    for path in _matches(top, patterns, unreadable):
         try:
-            archive.add(source, path, recursive=False)
+            archive.add(_source(top, path, patterns), path, recursive=False)
         except PermissionError:
             unreadable.append(path)
     for path in unreadable:  # the node skips a pipe, and reports its name

@@ -21,7 +21,6 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.fork_server.failure import take_failure
-from actors.backends.job_files.regular_copies import copy_regularly
 from actors.backends.job_supervisor.environment import base_environment
 from actors.backends.python import REASONS
 from actors.backends.ray_gateway.wire import (
@@ -144,8 +143,8 @@ class Attempt:
                 self._stop(message["grace_s"], cause, is_ctrl_c=message.get("is_ctrl_c", False))
             elif message["op"] == "evict":
                 self.evict()
-            elif message["op"] == "start_over" and self._home.state is not None:
-                self._home.state.start_over()
+            else:
+                self._home.obey(message)
 
     def _stop(self, grace_s: float, cause: dict[str, str], *, is_ctrl_c: bool = False) -> None:
         if self._process is None or not self._process.has_exited:
@@ -167,9 +166,7 @@ class Attempt:
         started_at = time.monotonic()
         for warning in (*moved, *self._access.notices):
             await self._wrote(STDERR, marked_line(warning))
-        helpers = [asyncio.create_task(self._enforce_limits())]
-        if (state := self._home.state) is not None and state.every_s:
-            helpers.append(asyncio.create_task(copy_regularly(state, state.every_s)))
+        helpers = [asyncio.create_task(self._enforce_limits()), *self._home.start_copies()]
         if self._memory_settings is not None:
             helpers.append(asyncio.create_task(guard(self._memory_settings, self._give_way)))
         try:
@@ -178,18 +175,20 @@ class Attempt:
             await cancel(*helpers)
         for stream in STREAMS:
             await self._wrote(stream, b"")
-        end, ran_ms = self._end_of(process), int((time.monotonic() - started_at) * 1000)
+        end, ran_s = self._end_of(process), time.monotonic() - started_at
         end["state_error"] = await self._send_state()
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         end["output_error"] = self._access.output_problem(self._home.output)
         output_bytes = 0 if end["output_error"] else await self._send_output()
+        end["artifacts_error"] = await self._send_artifacts(end)
+        others = await self._home.send_others(ran_s, None if self._cause else process.code)
         end |= {
-            "artifacts_error": await self._send_artifacts(end),
             "warning": moved[0].message if moved else "",
-            "folder_error": await self._send_folder(ran_ms, process.code),
-            "has_folder_terms": self._home.terms is not None,
-            "skipped_caches": self._home.skipped_caches,
+            "other_files": others.taken,
+            "folder_error": others.problem,
+            "has_folder_terms": True,
+            "skipped_caches": others.caches,
         }
         self._report_end(end, output_bytes)
 
@@ -314,13 +313,6 @@ class Attempt:
         except (OSError, tarfile.TarError, RecursionError) as error:
             return f"its artifacts can't be read on the Ray worker: {error}"
         return ""
-
-    async def _send_folder(self, ran_ms: int, exit_code: int | None) -> str:
-        """Return why the files that the job has written can't be sent, or an empty text."""
-        try:
-            return await self._home.send_folder(ran_ms, exit_code, was_stopped=bool(self._cause))
-        except (OSError, tarfile.TarError, RecursionError) as error:
-            return str(error)
 
 
 def _not_started(error: CannotStart) -> Message:

@@ -15,26 +15,14 @@ import tarfile
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from actors.backends.ray_gateway.wire import Channel, Launch, archives_of
-from actors.backends.ray_gateway.worker.archives import (
-    extract,
-    receive_archive,
-    send_files,
-    send_matches,
-)
+from actors.backends.job_files.other_files import LastCopy, OtherFiles
+from actors.backends.job_files.regular_copies import copy_regularly
+from actors.backends.ray_gateway.wire import Channel, Launch, Message, archives_of
+from actors.backends.ray_gateway.worker.archives import extract, receive_archive, send_matches
 from actors.backends.ray_gateway.worker.datasets import CachedDataset
-from actors.backends.ray_gateway.worker.saved_state import SavedState
-from actors.backends.ray_gateway.worker.written_files import WrittenFiles
-from actors.core.files.caches import largest_caches
+from actors.backends.ray_gateway.worker.saved_state import SavedState, WrittenFiles
 from actors.core.files.patterns import Patterns
-from actors.core.files.pool_folder import (
-    Outcome,
-    is_searched,
-    is_worth_returning,
-    size_problem,
-)
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
-from actors.core.supervisor.pools.folder_terms import FolderTerms
 from actors.folders.removing import remove_tree
 from actors.folders.state_archive import CHECKPOINT, WORK
 
@@ -48,11 +36,10 @@ class Home:
         self.cwd = Path(launch["cwd"] or path / WORK)
         self.variables = {"JOBD_OUTPUT": str(self.output)}
         state = launch.get("state")
-        self.state = SavedState(channel, state, path) if state else None
-        terms = launch.get("folder_terms")
-        self.terms = FolderTerms(*terms) if terms else None
-        self.skipped_caches: tuple[tuple[str, int], ...] = ()
-        self._written: WrittenFiles | None = None
+        self._left_out = left_out = set(state["left_out"] if state else ())
+        self.state = SavedState(channel, path, state["folders"], left_out) if state else None
+        self._written = WrittenFiles(channel, path, left_out)
+        self._others: OtherFiles | None = None
         self._channel = channel
         self._launch = launch
         self._work = path / WORK
@@ -85,8 +72,10 @@ class Home:
             self._write_secret(target, value)
         if self.state is not None:
             await self.state.note_start()
-        if not launch["cwd"] and (self.terms or launch["artifacts"]):
-            self._written = await asyncio.to_thread(WrittenFiles, work)
+        if not launch["cwd"] and (terms := launch.get("folder_terms")):
+            await self._written.note_start()
+            paths = [name.removeprefix(f"{WORK}/") for name in self._written.given]
+            self._others = OtherFiles(self._written, terms[0], paths, launch["artifacts"])
         if archives_of(launch):
             channel.post("ready")
             await channel.receive()
@@ -103,8 +92,24 @@ class Home:
         file.touch(0o600)
         file.write_bytes(value.encode())
         self._secrets.append(file)
-        if self.state is not None:  # a link may have led the file elsewhere
-            self.state.left_out.add(str(file.relative_to(self.path.resolve())))
+        self._left_out.add(str(file.relative_to(self.path.resolve())))  # it may be behind a link
+
+    def start_copies(self) -> list[asyncio.Task[None]]:
+        """Start the tasks that make regular copies."""
+        state, copies = self._launch.get("state"), []
+        if self.state is not None and state and state["copy_every_s"]:
+            copies.append(copy_regularly(self.state, state["copy_every_s"]))
+        if self._others is not None and (every_s := self._launch.get("copy_every_s")):
+            copies.append(self._others.copy_regularly(every_s))
+        return list(map(asyncio.create_task, copies))
+
+    def obey(self, order: Message) -> None:
+        """Take an order of the gateway, if it is about copies."""
+        if order["op"] == "reserved":
+            self._written.reservations.put_nowait((order["wait_s"], order["room_bytes"]))
+        for carrier in filter(None, (self.state, self._written)):
+            if order["op"] == "start_over" and order["part"] == carrier.part:
+                carrier.start_over()
 
     async def dataset_damage(self) -> str:
         """Return why a job that has ended may have read wrong data, or an empty text."""
@@ -123,20 +128,12 @@ class Home:
         if wanted:
             self._sent = await send_matches(self._channel, "artifacts", wanted)
 
-    async def send_folder(self, ran_ms: int, exit_code: int | None, *, was_stopped: bool) -> str:
-        """After the artifacts, send the written files if they are wanted. Return why that fails."""
-        patterns = self._launch["artifacts"]
-        has_unmatched = bool(Patterns(patterns).unmatched(self._sent))
-        outcome = Outcome(ran_ms, exit_code, was_stopped, patterns, has_unmatched)
-        if self._written is None or not is_searched(self.terms, outcome):
-            return ""
-        sizes, caches = await asyncio.to_thread(self._written.sizes, patterns)
-        self.skipped_caches = largest_caches(caches.items())
-        if not is_worth_returning(sizes, outcome):
-            return ""
-        if not (problem := size_problem(self.terms, sum(sizes.values()))):
-            await send_files(self._channel, "folder", self._work, sorted(sizes))
-        return problem
+    async def send_others(self, ran_s: float, exit_code: int | None) -> LastCopy:
+        """After the artifacts, send the other files. A job that was stopped has no `exit_code`."""
+        has_unmatched = bool(Patterns(self._launch["artifacts"]).unmatched(self._sent))
+        if self._others is None or not self._others.is_wanted(ran_s, exit_code, has_unmatched):
+            return LastCopy()
+        return await self._others.send_last(set(self._sent), has_succeeded=exit_code == 0)
 
     def remove(self) -> None:
         """Delete the directory, and release the datasets and the environment."""

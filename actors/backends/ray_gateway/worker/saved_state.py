@@ -1,16 +1,19 @@
-"""Send copies of a job's saved state from its Ray worker to the gateway."""
+"""Send copies of a job's saved state and other files from its Ray worker to the gateway."""
 
 from __future__ import annotations
 
 import asyncio
 import tarfile
+from collections.abc import Container, Iterable
+from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
 from typing import Final
 
-from actors.backends.ray_gateway.wire import Channel, State, in_pieces
+from actors.backends.ray_gateway.wire import OTHER, STATE, Channel, in_pieces
 from actors.core.files.settling import Cut, Stamps
-from actors.folders.state_archive import StateFile, cut_member, list_state, state_pieces
+from actors.core.files.work_port import is_replaceable
+from actors.folders.state_archive import WORK, StateFile, cut_member, list_state, state_pieces
 
 _LONGEST_CHAIN: Final = 100  # of the changes that the gateway keeps after a whole copy
 
@@ -18,11 +21,14 @@ _LONGEST_CHAIN: Final = 100  # of the changes that the gateway keeps after a who
 class SavedState:
     """Implements `RunningState`."""
 
-    def __init__(self, channel: Channel, state: State, home: Path) -> None:
-        self.every_s = state["copy_every_s"]
-        self.left_out = set(state["left_out"])
+    part = STATE
+
+    def __init__(
+        self, channel: Channel, home: Path, folders: Iterable[str], left_out: Container[str]
+    ) -> None:
         self._channel = channel
-        self._folders = {name: home / name for name in state["folders"]}
+        self._folders = {name: home / name for name in folders}
+        self._left_out = left_out
         self._sent: Stamps = {}  # the files that the gateway's copy is known to have
         self._at_start: dict[str, int] = {}
         self._drafted: Stamps = {}
@@ -36,7 +42,7 @@ class SavedState:
 
     def _change_times(self) -> dict[str, int]:
         """Unlike its time of modification, a job can't restore this time of a file."""
-        files = list_state(self._folders, self.left_out)
+        files = list_state(self._folders, self._left_out)
         return {each.member.name: each.source.lstat().st_ctime_ns for each in files}
 
     async def send_last(self) -> None:
@@ -52,7 +58,7 @@ class SavedState:
         self._sent = {}
 
     async def _files(self) -> list[StateFile]:
-        return await asyncio.to_thread(list_state, self._folders, self.left_out)
+        return await asyncio.to_thread(list_state, self._folders, self._left_out)
 
     async def look(self) -> Stamps:
         """Return the size and the time of each file."""
@@ -61,7 +67,7 @@ class SavedState:
 
     async def draft(self, cut: Cut | None = None) -> None:
         """Send the changes that make a cut, or else all files."""
-        self._channel.post("draft")
+        self._channel.post("draft", part=self.part)
         files, last = await self._files(), b""
         self._change = None
         if cut is not None:
@@ -77,14 +83,53 @@ class SavedState:
             self._change = sum(each.member.size for each in files) if same else None
         pieces = in_pieces(chain(state_pieces(files), [last, bytes(tarfile.RECORDSIZE)]))
         while piece := await asyncio.to_thread(next, pieces, b""):
-            await self._channel.send("state", piece)
+            await self._channel.send("state", piece, part=self.part)
 
     async def keep(self, *, is_last: bool = False) -> None:
         """Let the gateway pass that copy on."""
-        self._channel.post("keep", is_last=is_last, is_change=self._change is not None)
+        is_change = self._change is not None
+        self._channel.post("keep", part=self.part, is_last=is_last, is_change=is_change)
         self._chain = [] if self._change is None else [*self._chain, self._change]
         self._sent = self._drafted
 
     def note(self, text: str) -> None:
         """Say why there is no new copy."""
-        self._channel.post("note", text=text)
+        self._channel.post("note", part=self.part, text=text)
+
+
+class WrittenFiles(SavedState):
+    """The changes to the working directory since `note_start`. Implements `Carrier`."""
+
+    part = OTHER
+
+    def __init__(self, channel: Channel, home: Path, left_out: set[str]) -> None:
+        super().__init__(channel, home, [WORK], _Unsearched(left_out))
+        self.reservations: asyncio.Queue[tuple[float, int]] = asyncio.Queue()
+        self.given: Stamps = {}
+
+    async def note_start(self) -> None:
+        """Note the files that the job hasn't written."""
+        self.given = await self.look()
+
+    async def _files(self) -> list[StateFile]:
+        return [
+            file
+            for file in await super()._files()
+            if not file.member.isdir() and file.member.name != WORK
+            if self.given.get(file.member.name) != (file.member.size, file.member.mtime)
+        ]
+
+    async def reserve(self, size_bytes: int) -> tuple[float, int]:
+        """Ask the gateway for a turn."""
+        self._channel.post("reserve", size_bytes=size_bytes)
+        return await self.reservations.get()
+
+
+@dataclass
+class _Unsearched:
+    """Some paths, and all packages."""
+
+    paths: set[str]
+
+    def __contains__(self, path: object) -> bool:
+        return path in self.paths or is_replaceable(str(path))

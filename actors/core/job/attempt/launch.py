@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.job.apps.deployed import misfit
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE
-from actors.core.job.files.copies import copy_every_ms
+from actors.core.job.files.copies import POOL_COPY_MS, copy_every_ms
 from actors.core.job.finish import LOST, Ending, with_cause
 from actors.core.job.output import SEVERAL_DOCUMENTS, TRUNCATED_OUTPUT, marked_offset
 from actors.core.job.stopping.interrupted import may_start_again
@@ -41,8 +41,14 @@ from actors.core.spec.output import read_output
 from actors.core.spec.strict_shell import script_failure
 from actors.core.store.level import level_of
 from actors.core.store.view import View
-from actors.core.supervisor.launch import InPool, Launch, PoolDataset, SecretValues, Volume
-from actors.core.supervisor.pools.folder_terms import FolderTerms
+from actors.core.supervisor.launch import (
+    FolderTerms,
+    InPool,
+    Launch,
+    PoolDataset,
+    SecretValues,
+    Volume,
+)
 from actors.core.supervisor.supervisor_protocol import (
     NOT_STARTED,
     NOT_STARTED_IN_TIME,
@@ -221,9 +227,7 @@ def with_build_files(launched: Launch, directory: str, chunks: str) -> Launch:
     return replace(launched, container=replace(container, build=build))
 
 
-def in_pool(
-    launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool, share_bytes: int = 0
-) -> Launch:
+def in_pool(launched: Launch, view: View, attempt: str, now_ms: int, *, adopts: bool) -> Launch:
     """Return a launch for a pool, in which it may wait for the rest of its `schedule_timeout`."""
     job_id, task_index, n = keys.attempt_parts(attempt)
     work = load(view, job_id, task_index)
@@ -245,12 +249,12 @@ def in_pool(
         is_adopted=adopts,
         has_other_secrets=adopts and has_newer_secret(view, attempt),
         level=level_of(view),
-        copy_every_ms=copy_every_ms(work.spec),
+        copy_every_ms=copy_every_ms(work.spec) or POOL_COPY_MS,
         continues=n > 1 or bool(work.job.resumes),
         secret_paths=tuple(secret_paths),
         datasets=tuple(datasets),
         rank=rank_of(work.record, work.job),
-        folder_terms=None if work.spec.is_resumable else FolderTerms(costly_after_ms, share_bytes),
+        folder_terms=None if work.spec.is_resumable else FolderTerms(costly_after_ms),
     )
     return replace(launched, pool=pool)
 

@@ -143,8 +143,18 @@ def _names_another(view: View, node: str, spec: JobSpec) -> bool:
 
 def lasting_obstacles(view: View, node: str, spec: JobSpec) -> list[Reason]:
     """Return why a node could never run a job, even once it is idle and takes jobs."""
+    if (pool := spec.placement.pool) is not None:  # it doesn't return to a former holder
+        holder = pool_holder(view, pool)
+        text = f"node {name_of(view, holder)} holds the pool {pool}"
+        return [] if holder in ("", node) else [Reason("executor", text, True)]
     found = obstacles(view, node, spec) or ()
     return [reason for reason in found if reason.permanent and reason.code != "cordoned"]
+
+
+def pool_holder(view: View, pool: str) -> str:
+    """Return the node that holds a pool, or ""."""
+    lease = view.get(keys.pool(pool))
+    return "" if lease is None else lease.record.node
 
 
 def way_out(view: View, node: str, spec: JobSpec) -> str | None:

@@ -19,14 +19,13 @@ from actors.core.job.work import Work, brief, load
 from actors.core.records.content import Change
 from actors.core.store.txn import Txn, exists
 from actors.core.store.view import View
-from actors.core.supervisor.pools.kubernetes import unkept_start
 from actors.model import keys
 from actors.model.checkpoint import Copies, StateCopy
 from actors.model.job import Job
 from actors.model.notice import Notice
 from actors.model.spec import JobSpec
 
-_POOL_COPY_MS: Final = 15 * 60_000
+POOL_COPY_MS: Final = 15 * 60_000
 _WHOLE: Final = 0.99  # of the size of the save before, because numbers as text vary in length
 
 
@@ -38,7 +37,7 @@ def copy_every_ms(spec: JobSpec) -> int:
     """
     if spec.checkpoint is None:
         return 0
-    return spec.checkpoint.copy_every_ms or (_POOL_COPY_MS if spec.placement.pool else 0)
+    return spec.checkpoint.copy_every_ms or (POOL_COPY_MS if spec.placement.pool else 0)
 
 
 def copies_of(view: View, job_id: str, job: Job) -> Copies:
@@ -69,13 +68,7 @@ def last_copy(view: View, attempt: str) -> str:
 
 
 def copy_notice(view: View, job_id: str, job: Job) -> Notice | None:
-    """Return why a job's latest saves have no copy, or may never get one."""
-    entry = view.get(keys.spec(job_id)) if job.type == "container" else None
-    if entry and job.state != "succeeded":
-        spec = entry.record
-        is_on_pool = spec.placement.pool and spec.is_resumable
-        if is_on_pool and (unkept := unkept_start(spec.cwd, has_work=spec.starts_in_work)):
-            return unkept
+    """Return why a job's latest saves have no copy."""
     if job.state == "running" and (problem := copies_of(view, job_id, job).problem):
         return Notice("uncopied_checkpoint", problem)
     return None

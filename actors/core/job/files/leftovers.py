@@ -33,11 +33,6 @@ UNWRITTEN: Final = Notice(
     "unwritten_artifacts",
     "the job wrote none of its artifacts, so they contain only what it was given",
 )
-LEFT_IN_POOL: Final = Notice(
-    "files_left_in_pool",
-    "the pool has deleted the job's folder, with any files that the job wrote there",
-    "to keep them, use --get or --resumable",
-)
 _ENTRIES: Final = 4  # in a record
 
 

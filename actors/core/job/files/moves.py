@@ -65,7 +65,8 @@ def why_immovable(spec: JobSpec) -> str:
 
 def keeps_copies(spec: JobSpec) -> bool:
     """Return whether a job's copies are recorded. If not, a pool's holder has only the latest."""
-    return bool(copy_every_ms(spec)) and spec.tasks == 1 and not why_immovable(spec)
+    has_one_folder = spec.tasks == 1 and spec.workspace is None and not why_immovable(spec)
+    return has_one_folder and bool(copy_every_ms(spec))
 
 
 def can_send(view: View, node: str, spec: JobSpec) -> bool:

@@ -11,6 +11,7 @@ from actors.core.store.view import Entry, View
 from actors.errors import Conflict, NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL, Job
+from actors.model.spec import JobSpec
 from actors.model.workspace import Workspace
 
 _RETURN: Final = (
@@ -67,6 +68,17 @@ def check_not_lost(view: View, workspace: Workspace) -> None:
 def node_name_of(view: View, workspace: Workspace) -> str:
     """Return the name of a workspace's node, even if that node has been removed."""
     return workspace.removed_node or name_of(view, workspace.node)
+
+
+def why_unreturned(view: View, spec: JobSpec, node: str) -> str:
+    """Return why the files that a pool has returned to a node aren't in the run's workspace."""
+    workspace = workspace_of(view, spec.workspace.id) if spec.workspace else None
+    if spec.placement.pool is None or workspace is None or workspace.node in ("", node):
+        return ""
+    return (
+        f"node {name_of(view, node)} has taken the pool over, so the workspace on node "
+        f"{node_name_of(view, workspace)} lacks this run's latest files"
+    )
 
 
 def is_unfinished(view: View, job_id: str) -> bool:

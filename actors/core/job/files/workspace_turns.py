@@ -23,7 +23,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.cluster.absence import obstacles
 from actors.core.cluster.node_names import id_of, name_of
-from actors.core.job.files.checkpoint_wait import lasting_obstacles
+from actors.core.job.files.checkpoint_wait import lasting_obstacles, pool_holder
 from actors.core.job.files.held_runs import interrupted_ahead
 from actors.core.job.files.workspace import (
     attempts_that_ran,
@@ -212,7 +212,10 @@ def misfit(view: View, node: str, spec: JobSpec) -> Conflict | None:
     if not (lacks := lasting_obstacles(view, node, spec)):
         return None
     remedy = "change the request, or add a node that fits and name it with --node"
-    if fitting := _fitting_node(view, spec):
+    if spec.placement.pool is not None:
+        holder = name_of(view, pool_holder(view, spec.placement.pool))
+        remedy = f"to move the workspace, run `jobctl run --workspace DIR --node {holder} -- true`"
+    elif fitting := _fitting_node(view, spec):
         remedy = f"to move the workspace to a node that fits, add `--node {name_of(view, fitting)}`"
     return Conflict(
         f"the workspace is on node {name_of(view, node)}, which can never run this job: "

@@ -15,7 +15,7 @@ from actors.core.job.finish import Ending
 from actors.core.job.kept_files.artifacts import has_artifacts, has_own_folder, has_record, work_of
 from actors.core.job.stopping.stop_reasons import TOTAL_TIMEOUT
 from actors.core.job.waiting.poll import is_unmet_check
-from actors.core.job.work import is_costly_run, load
+from actors.core.job.work import load
 from actors.core.store.view import View
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.model import keys
@@ -78,22 +78,6 @@ def needs_directory(spec: JobSpec) -> bool:
     if linked_volumes(spec):
         return True
     return without_worker_files(spec).needs_files or spec.artifacts is not None or spec.is_resumable
-
-
-def is_left_in_pool(spec: JobSpec, exit_: ExitRecord, ending: Ending) -> bool:
-    """Return whether to warn costly work that nothing returns from its folder in a pool.
-
-    That happens if the pool's side is from an earlier release, or was killed with the job. Nobody
-    has then seen what the job wrote, and most jobs that merely ran for long write nothing there.
-    """
-    if exit_.has_folder_terms:
-        return False
-    if spec.placement.pool is None or not spec.start_files or "function" in spec.backend:
-        return False
-    if spec.artifacts is not None or spec.is_resumable or spec.cwd or not exit_.started_ms:
-        return False
-    has_ended = ending.outcome in ("succeeded", "failed", "cancelled")
-    return has_ended and is_costly_run(spec, 0) and bool(work_of(spec, exit_, ending))
 
 
 def are_artifacts_saved(ending: Ending, is_carried: bool | None) -> bool:

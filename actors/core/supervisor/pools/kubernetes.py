@@ -7,9 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from actors.core.supervisor.pools.section import Section
-from actors.model.notice import Notice
 
-_FOLDER: Final = "/jobd/work"
 _NAMESPACE: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 # The fields of a template that JobD sets, or that would keep its Pods from working.
 _OWN_FIELDS: Final = {
@@ -84,27 +82,3 @@ def _template_problems(template: dict[str, Any]) -> Iterator[tuple[str, str]]:
             )
         for field in sorted(container.keys() & _OWN_CONTAINER_FIELDS):
             yield f"spec.containers.{field}", "leave it out, because JobD decides it for each Pod"
-
-
-def unkept_start(cwd: str | None, *, has_work: bool = False) -> Notice | None:
-    """Return the warning for a resumable job whose Pod starts outside the job's folder."""
-    if f"{cwd}/".startswith(f"{_FOLDER}/") if cwd else has_work:
-        return None
-    return Notice(
-        "unkept_folder",
-        f"the job starts in {cwd or 'the directory of its image'}, but on Kubernetes, JobD keeps "
-        f"only {_FOLDER} and $JOBD_CHECKPOINT for the next attempt",
-        f"save there, or send your code with --send{' and leave out --cwd' if cwd else ''}",
-    )
-
-
-def uncollected_start(cwd: str | None) -> Notice | None:
-    """Return the warning for a job with artifacts whose Pod starts outside their folder."""
-    if not cwd or f"{cwd}/".startswith(f"{_FOLDER}/"):
-        return None
-    return Notice(
-        "uncollected_artifacts",
-        f"the job starts in {cwd}, but on Kubernetes, JobD collects artifacts only from {_FOLDER} "
-        "and from writable relative volumes",
-        "write them there",
-    )

@@ -11,7 +11,7 @@ The task looks at the Pod and takes the next step, so any holder can continue at
     running                  follow its log, and pass on a kill
     its job has ended        read the rest of the log, fetch its output and files, report the result
     its files can't be read  keep the Pod, and try again for `KUBERNETES_FETCH_S`
-    being evicted            send its stop plan, and fetch its saved state once its job has stopped
+    being evicted            send its stop plan, and fetch its files once its job has stopped
     deleted, evicted, gone   the attempt is lost; `witness.py` says whether its job never ran
 
 Invariants
@@ -33,6 +33,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
+from actors.backends.job_files.other_files import LastCopy, Pace
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.pools.copying import CopyError
 from actors.backends.job_supervisor.pools.kubernetes import outcome, programs, signals
@@ -49,14 +50,17 @@ from actors.backends.job_supervisor.pools.kubernetes.manifest import (
     secret_manifest,
 )
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, JOB, PODS, SIDECAR, Pod
-from actors.backends.job_supervisor.pools.kubernetes.pod_folder import PodFolder
-from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState, state_for_pod
+from actors.backends.job_supervisor.pools.kubernetes.pod_state import (
+    PodFiles,
+    PodState,
+    state_for_pod,
+)
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.pulls import FailedPull, Pulls, copy_notice
 from actors.backends.job_supervisor.pools.kubernetes.quota import Place, QuotaQueue
 from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
+from actors.backends.job_supervisor.pools.kubernetes.transfers import Collected, Transfers
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
 from actors.backends.job_supervisor.pools.port import (
     CTRL_C_KILL,
@@ -67,7 +71,7 @@ from actors.backends.job_supervisor.pools.port import (
 )
 from actors.backends.job_supervisor.work_files import entries_of
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.pools.kubernetes import KubernetesSettings, unkept_start
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED
 from actors.errors import JobdError
 
@@ -92,6 +96,7 @@ class Cluster(NamedTuple):
     sidecars: Sidecars
     logs: LogConnections
     quota: QuotaQueue
+    pace: Pace
 
 
 class _Stop(NamedTuple):
@@ -106,7 +111,6 @@ class PodAttempt:
         self.changed = asyncio.Event()
         self._cluster = cluster
         self._transfers = Transfers(cluster.sidecars)
-        self._folder = PodFolder(self._transfers, cluster.events, handover)
         self._handover = handover
         self._key, self._launch = handover.key, handover.launch
         self._may_create = handover.may_start
@@ -127,6 +131,8 @@ class PodAttempt:
         self._started_at: float | None = None
         self._log: PodLog | None = None
         self._state: PodState | None = None
+        self._files: PodFiles | None = None
+        self._last_copy: LastCopy | None = None  # once no other file is left to fetch
 
     def see(self, pod: Pod, change: str) -> None:
         """Note a version of its Pod. The task itself looks only at the latest version."""
@@ -157,15 +163,16 @@ class PodAttempt:
                 if isinstance(step, End):
                     if self._log is not None:
                         self._log.mark_end()
+                    if (last := self._last_copy) is not None:
+                        step = step._replace(has_folder_terms=True, skipped_caches=last.caches)
                     return step if self._state is None else self._state.completed(step)
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self.changed.wait(), None if step == NEVER else step)
         finally:
             self._cluster.quota.leave(self._place)
-            if self._state is not None:
-                await self._state.close()
-            if self._log is not None:
-                await self._log.close()
+            for part in (self._state, self._files, self._log):
+                if part is not None:
+                    await part.close()
 
     def _failed(self, error: PoolError | RejectedError) -> End | None:
         """Explain requests that keep failing. They must not keep a kill from ending the attempt."""
@@ -197,10 +204,8 @@ class PodAttempt:
         if (since := job.running or job.terminated) and since.started_at and self._log is None:
             self._started(pod, since.started_at.timestamp())
         now, is_expired = self._cluster.api.now(), self._ended_as is not None
-        if self._state is not None and outcome.is_leaving(pod, now, is_expired=is_expired):
-            await self._send_plan(pod, self._launch.kill_grace_ms / 1000)
-            await self._state.rescue()
-            return _RESCUE_S
+        if self._is_costly(now) and outcome.is_leaving(pod, now, is_expired=is_expired):
+            return await self._rescue(pod)
         if outcome.has_result(pod):
             return await self._collect(pod)
         if outcome.awaits_cause(pod) and self._stop is None:
@@ -293,8 +298,6 @@ class PodAttempt:
         await self._cluster.holding.confirm()
         await self._cluster.pods.release(pod)
         self._is_released = True
-        if self._launch.folder and (notice := unkept_start(self._launch.cwd)):
-            self._cluster.events.noted(self._key, notice.message)
         return 0
 
     def _commit_to(self, pod: Pod) -> End | None:
@@ -386,6 +389,7 @@ class PodAttempt:
         )
         if self._launch.checkpoint:
             self._state = PodState(cluster.sidecars, cluster.events, self._handover, pod)
+        self._files = PodFiles(cluster.sidecars, cluster.events, self._handover, pod, cluster.pace)
         if pod.container(JOB).state.running:
             self._log.follow(cluster.usable)
 
@@ -425,6 +429,26 @@ class PodAttempt:
 
     # -- after the job has ended
 
+    def _is_costly(self, now: float) -> bool:
+        if self._files is None or self._started_at is None:
+            return False
+        return self._files.others.is_wanted(max(0, now - self._started_at), None, False)
+
+    async def _rescue(self, pod: Pod) -> float:
+        """Fetch the files of a Pod that is being evicted, once its job has stopped."""
+        await self._send_plan(pod, self._launch.kill_grace_ms / 1000)
+        if self._last_copy is None:
+            # The kubelet reports the job's end too late.
+            if "yes" not in await self._cluster.sidecars.run(pod, ("has_stopped",)):
+                return _RESCUE_S
+            if self._state is not None:
+                await self._state.fetch_last()
+            assert self._files is not None, "its job has started"
+            artifacts, _ = await self._fetch_artifacts(pod)  # or else they are among the others
+            self._last_copy = await self._files.fetch_last(artifacts, has_succeeded=False)
+        await self._cluster.sidecars.run(pod, ("saved",))  # the sidecar may now exit
+        return _RESCUE_S
+
     async def _collect(self, pod: Pod) -> End | float:
         sidecar = pod.container(SIDECAR).state
         if not sidecar.running and not sidecar.terminated:
@@ -432,15 +456,15 @@ class PodAttempt:
             return failed.end if failed else outcome.obstacle(pod) or _LOOK_S
         cause = state_error = output_error = ""
         output = Path(self._handover.directory, "output")
-        if sidecar.running and self._state is not None:
-            state_error = await self._state.fetch_last()
         if sidecar.running:
             try:
                 cause = await self._transfers.fetch_result(pod, self._launch, output)
                 self._launch = programs.with_result_files(self._launch, output)
             except (CopyError, OSError) as error:
                 output_error = _uncopied("output", error)
-        has_unmatched, artifacts_error = await self._fetch_artifacts(pod)
+        artifacts, artifacts_error = await self._fetch_artifacts(pod)
+        if sidecar.running and self._state is not None:
+            state_error = await self._state.fetch_last()
         await self._finish_log()
         problem = state_error or output_error or artifacts_error
         if problem and sidecar.running and (pause_s := self._pause_after(pod, problem)):
@@ -448,26 +472,31 @@ class PodAttempt:
         end = (
             End("lost", output_error) if output_error else outcome.result(pod, self._launch, cause)
         )
-        has_terms = await self._folder.fetch(
-            pod, was_stopped=bool(cause), has_unmatched=has_unmatched
-        )
-        return programs.with_failure(end, self._launch, output)._replace(
-            artifacts_error=artifacts_error,
-            has_folder_terms=has_terms,
-            skipped_caches=self._folder.skipped_caches,
-        )
+        if sidecar.running or (sidecar.terminated and not sidecar.terminated.exit_code):
+            self._last_copy = await self._fetch_others(pod, artifacts, None if cause else end.code)
+        end = programs.with_failure(end, self._launch, output)
+        return end._replace(artifacts_error=artifacts_error)
 
-    async def _fetch_artifacts(self, pod: Pod) -> tuple[bool, str]:
-        """Return whether a pattern has no match, and why the artifacts can't be fetched."""
+    async def _fetch_artifacts(self, pod: Pod) -> tuple[Collected, str]:
+        """Return the artifacts, or why they can't be fetched."""
         if (work := self._launch.work) is None or not (work.artifacts or work.changes):
-            return False, ""
+            return Collected(), ""
         try:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
-            all_match = await self._transfers.fetch_artifacts(pod, self._launch)
+            return await self._transfers.fetch_artifacts(pod, self._launch), ""
         except (CopyError, OSError) as error:
-            return False, _uncopied("artifacts", error)
-        return not all_match, ""
+            return Collected(), _uncopied("artifacts", error)
+
+    async def _fetch_others(self, pod: Pod, artifacts: Collected, code: int | None) -> LastCopy:
+        """A sidecar that has exited has found no such files."""
+        files, job = self._files, pod.container(JOB).state.terminated
+        if not (files and job and job.finished_at and pod.container(SIDECAR).state.running):
+            return LastCopy()
+        ran_s = max(0, job.finished_at.timestamp() - (self._started_at or 0))
+        if not files.others.is_wanted(ran_s, code, artifacts.has_unmatched):
+            return LastCopy()
+        return await files.fetch_last(artifacts, has_succeeded=code == 0)
 
     def _pause_after(self, pod: Pod, problem: str) -> float:
         """Return the time until the next try to fetch a Pod's files, or 0 to give them up."""
@@ -499,9 +528,6 @@ class PodAttempt:
             with suppress(PoolError, RejectedError):
                 log = await self._cluster.pods.installer_log(pod)
                 self._cluster.events.wrote(self._key, 0, PROGRESS_STREAM, log)
-        if self._started_at is not None:
-            ran_s = self._cluster.api.now() - self._started_at
-            end = end._replace(has_folder_terms=self._folder.lose(ran_s))
         is_unstarted = end.reason == "lost" and self._witness.never_ran
         return end._replace(obstacle=NOT_STARTED) if is_unstarted else end
 

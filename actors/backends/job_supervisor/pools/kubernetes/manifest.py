@@ -23,6 +23,7 @@ import msgspec
 from actors import limits
 from actors.backends.job_supervisor.environment import JOB_DEFAULTS
 from actors.backends.job_supervisor.pools.kubernetes import programs, script
+from actors.backends.job_supervisor.pools.kubernetes.directory import WORK, Directory, directory_of
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     EPOCH_ANNOTATION,
     FAILED_PULL_ANNOTATION,
@@ -38,7 +39,6 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
     WRITTEN_FILES_ANNOTATION,
     Pod,
 )
-from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.spec.strict_shell import in_strict_shell
 from actors.core.supervisor.launch import Container, Launch
@@ -116,6 +116,8 @@ def pod_manifest(
     secret = _secret_name(name, failed_pull)
     spec = _merged(template["spec"], _pod_spec(secret, launch, container))
     job = _merged(given.get(JOB, {}), _job(secret, key, launch, container, entries))
+    directory = directory_of(launch, [each["mountPath"] for each in job["volumeMounts"]])
+    job = _started_in(directory, job)
     if policy := "Never" if failed_pull else _pull_policy(settings, container):
         job[_POLICY] = policy
     user = _user_in(spec["securityContext"] | job.get("securityContext", {}))
@@ -127,29 +129,26 @@ def pod_manifest(
         _confined(user), {"securityContext": user}, _helper(settings), given.get(SIDECAR, {})
     )
     lenders = []
-    if user.get("runAsUser") != 0:
+    if user.get("runAsUser") != 0 or directory.takes_code or directory.has_artifacts_outside:
         lenders, helper = [_lender(helper)], _in_image_of(job, helper)
     if lenders and all(each["mountPath"] != _USERS for each in job["volumeMounts"]):
         target = _USERS if _is_rootless(user) else script.USERS_LINK
         job["volumeMounts"].append(_mount(target, script.USERS))
     waits = "yes" if awaits_files(launch, entries) else ""
-    stays = _stays_for_files(launch)
-    prepare = script.command("prepare", waits, stays, text)
-    init = helper | {"name": INIT, "command": _literal(prepare)}
+    init = helper | _preparing(directory, waits, text)
     if not launch.cpu_milli and "resources" not in given.get(SIDECAR, {}):
         init = _merged(init, _LEAST_REQUEST)
-    guard = helper | {
-        "name": SIDECAR,
-        "command": _literal(_guard(launch, stays, records=bool(redirected))),
-    }
+    guard = helper | _guarding(launch, directory, records=bool(redirected))
     if lenders:  # the job's container has just pulled, and must not run without its sidecar
         guard[_POLICY] = policy or "IfNotPresent"
     spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
     if programs.needs_installation(launch):
         spec["initContainers"].append(_installer(job))
-    spec["containers"] = [job | redirected, guard]
+    # A sidecar can enter only a container that still runs, and only a shell waits for it.
+    is_first = directory.has_artifacts_outside and not redirected
+    spec["containers"] = [guard, job] if is_first else [job | redirected, guard]
     remarks = {
-        WRITTEN_FILES_ANNOTATION: stays and "true",
+        WRITTEN_FILES_ANNOTATION: "true",
         SIGNPOST_ANNOTATION: redirected and signpost,
         FAILED_PULL_ANNOTATION: failed_pull,
     }
@@ -239,7 +238,7 @@ def _pod_spec(secret_name: str, launch: Launch, container: Container) -> Json:
         for volume, _, size in _in_memory(container)
     ]
     has_gpu = bool(launch.pool and launch.pool.gpus)
-    rescue_s = limits.KUBERNETES_RESCUE_S if launch.checkpoint else 0
+    grace_s = math.ceil(launch.kill_grace_ms / 1000) + limits.KUBERNETES_RESCUE_S
     # The files belong to root, and the image may have any user.
     mode = 0o600 if ids.get("runAsUser") == 0 else 0o644
     secret = {"secretName": secret_name, "defaultMode": mode}
@@ -249,7 +248,7 @@ def _pod_spec(secret_name: str, launch: Launch, container: Container) -> Json:
         "restartPolicy": "Never",
         "schedulingGates": [{"name": GATE}],
         "shareProcessNamespace": True,
-        "terminationGracePeriodSeconds": math.ceil(launch.kill_grace_ms / 1000) + rescue_s,
+        "terminationGracePeriodSeconds": grace_s,
         "securityContext": ids,  # for all containers, so that the sidecar may signal the job
         "tolerations": [gpu_toleration] if has_gpu else [],
         "hostAliases": [{"ip": address, "hostnames": [host]} for host, _, address in hosts],
@@ -334,18 +333,23 @@ def _job(
     elif entrypoint and command:
         argv = in_strict_shell((*entrypoint, *command), launch.kill_signal)
         entrypoint, command = argv[: len(entrypoint)], argv[len(entrypoint) :]
-    has_work = launch.work is not None and launch.work.has_volume and not launch.folder
     job = {
         "name": JOB,
         "image": container.image,
         "command": _literal(entrypoint or ()),
         "args": _literal(command or ()),
-        "workingDir": launch.cwd or (f"/{CONTAINER_WORK}" if has_work else ""),
         "env": _environment(secret_name, key, launch),
         "resources": {"requests": amounts, "limits": amounts},
         "volumeMounts": mounts,
     }
     return {field: value for field, value in job.items() if value}
+
+
+def _started_in(directory: Directory, job: Json) -> Json:
+    own: Json = {"workingDir": directory.start} if directory.start else {}
+    if directory.is_second_mount:
+        own["volumeMounts"] = [_mount(directory.start, script.ROOT + WORK[1:])]
+    return _merged(job, own)
 
 
 def _holding_back(launch: Launch) -> Json:
@@ -434,19 +438,24 @@ def _helper(settings: KubernetesSettings) -> Json:
     }
 
 
-def _stays_for_files(launch: Launch) -> str:
-    """Return `always`, or the seconds after which the sidecar stays if the job has written."""
+def _preparing(directory: Directory, waits: str, redirect_script: str) -> Json:
+    takes_code = directory.takes_code
+    command = _literal(script.command("prepare", waits, takes_code, redirect_script))
+    start = directory.start if directory.is_second_mount else ""
+    return {"name": INIT, "command": command} | ({"workingDir": start} if takes_code else {})
+
+
+def _guarding(launch: Launch, directory: Directory, *, records: bool) -> Json:
+    stays = ""
     if launch.checkpoint or (launch.work and (launch.work.artifacts or launch.work.changes)):
-        return "always"
+        stays = "outside" if directory.has_artifacts_outside else "always"
     terms = launch.pool.folder_terms if launch.pool else None
-    return str(terms.costly_after_ms // 1000) if terms else ""
-
-
-def _guard(launch: Launch, stays: str, *, records: bool) -> list[str]:
+    costly_s = terms.costly_after_ms // 1000 if terms else ""
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
     stopping = script.stopping(launch, launch.kill_grace_ms / 1000)
     sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
-    return script.command("guard", stays, timeout, *stopping, *sizes)
+    command = script.command("guard", stays, costly_s, timeout, *stopping, *sizes)
+    return {"name": SIDECAR, "command": _literal(command)}
 
 
 def _literal(texts: Sequence[str]) -> list[str]:

@@ -210,6 +210,9 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
         end = end._replace(reason="signal", detail=detail, signal=number)
     if cause == "timeout":
         return end._replace(reason="timeout")
+    if cause == "unreadable":
+        why = "its sidecar may not read the job's container, so its artifacts would be lost"
+        return End("spawn", f"{why}; write them in /jobd/work, or set the job's `user`")
     if cause:
         return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
     if ended.reason == "OOMKilled" and (ended.exit_code or LOST_PROCESS not in launch.ignore):

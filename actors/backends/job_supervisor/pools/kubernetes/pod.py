@@ -20,7 +20,7 @@ POOL_LABEL: Final = "jobd/pool"
 KEY_ANNOTATION: Final = "jobd/attempt"
 EPOCH_ANNOTATION: Final = "jobd/epoch"
 SIGNPOST_ANNOTATION: Final = "jobd/signpost"
-WRITTEN_FILES_ANNOTATION: Final = "jobd/keeps-written-files"
+WRITTEN_FILES_ANNOTATION: Final = "jobd/lists-written-files"
 FAILED_PULL_ANNOTATION: Final = "jobd/failed-pull"
 
 
@@ -135,8 +135,8 @@ class Pod(Fields, frozen=True):
         return self.metadata.annotations.get(FAILED_PULL_ANNOTATION, "")
 
     @property
-    def keeps_written_files(self) -> bool:
-        """Whether its sidecar stays for the files of costly work. That of 0.8.0 doesn't."""
+    def lists_written_files(self) -> bool:
+        """Whether its sidecar has the function `written`. That of 0.9.0 doesn't."""
         return WRITTEN_FILES_ANNOTATION in self.metadata.annotations
 
     @property

@@ -10,6 +10,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, Final
 
+from actors.backends.job_files.other_files import Pace
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.attempt import Cluster, PodAttempt
@@ -98,6 +99,7 @@ class _Holder:
             sidecars=Sidecars(api),
             logs=LogConnections(),
             quota=QuotaQueue(),
+            pace=Pace(),
         )
         self._known = frozenset(frame.attempts)
         self._has_connected = False

@@ -11,6 +11,7 @@ import signal
 from importlib.resources import files
 from typing import Final
 
+from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.stop_plan import LAUNCHERS, NO_HANDLERS
@@ -29,6 +30,7 @@ USERS_LINK: Final = "/jobd/.passwd"
 INPUT: Final = "jobd/input.json"
 PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
 REDIRECT: Final = "/jobd/.redirect.sh"  # opens that pipe, and then runs its arguments
+CONTAINER: Final = f"/../work/{FROM_CONTAINER}"  # from `ROOT`: leads into the job's container
 _WORK: Final = f"/{CONTAINER_WORK}/"
 
 

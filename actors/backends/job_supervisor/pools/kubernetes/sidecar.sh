@@ -3,6 +3,8 @@
 # The Pod's containers share a process namespace, and the job sees $ROOT/jobd as /jobd.
 
 TOP=/carried ROOT=/carried/root LOG=/carried/log
+# From $TOP, this path leads into the job's container. The job's kept folder has the same name.
+CONTAINER=./work/jobd-container
 
 # -- the init containers
 
@@ -23,14 +25,34 @@ name_user() {
     [ "$(id -u)" = 0 ] || cmp -s /etc/passwd $TOP/passwd || ln -sf /etc/passwd $ROOT/jobd/.passwd
 }
 
-prepare() { # WAITS STAYS REDIRECT_SCRIPT
+prepare() { # WAITS TAKES_CODE REDIRECT_SCRIPT
     umask 0
     mkdir -p $ROOT/jobd/work && : >$ROOT/jobd/output || exit
     [ -z "$3" ] || printf '%s\n' "$3" >$ROOT/jobd/.redirect.sh || exit
     name_user
     mkdir -p $LOG && mkfifo $TOP/pipe && ln $TOP/pipe $ROOT/jobd/.log
     while [ "$1" ] && [ ! -e $TOP/ready ]; do sleep 0.1; done
-    [ "$2" = always ] || look work | sha256sum >$TOP/sent
+    [ -z "$2" ] || [ "$2 $PWD" = "unless-root /" ] || take_code
+    cd $ROOT/jobd && stamps work >$TOP/sent
+}
+
+# Completes the job's folder with the files of the image's directory, in which this container runs.
+take_code() {
+    pwd >$TOP/start
+    (cd $ROOT/jobd && stamps work >$TOP/sent)
+    system='bin|boot|carried|dev|etc|home|jobd|lib.*|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var'
+    [ "$PWD" = / ] || system=
+    ls -A | grep -vxE "$system" | while IFS= read -r name; do cp -an "./$name" $ROOT/jobd/work; done
+    cd $ROOT/jobd && stamps work | pick '!($0 in listed)' $TOP/sent >$TOP/image
+}
+
+stamps() { # FIND_ARGUMENT...: two slashes end each name, which may have line breaks
+    find "$@" \( -type f -o -type l \) -exec stat -c "$CHANGED%s %Y %n//" {} + 2>/dev/null || :
+}
+
+pick() { # AWK_PROGRAM [FILE_OF_STAMPS]
+    [ -e "$2" ] && file=$2 || file=/dev/null
+    awk -v RS='//\n' -v ORS='//\n' "FILENAME == ARGV[1] { listed[\$0]; next } $1" "$file" -
 }
 
 # `exec` can't close stdin, hence the size. The archive's last member proves that it is complete.
@@ -221,25 +243,49 @@ leave_log() { # SHORT_BYTES
 # -- the sidecar
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
-guard() { # STAYS TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
-    trap "outlast_job $3 $4 $6" TERM
-    if [ "$5" ]; then
+guard() { # STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
+    costly_s=$2 poll_s=1 tries=1
+    [ "$1" != outside ] || poll_s=0.02 tries=500
+    trap "outlast_job $4 $5 $7" TERM
+    job=$(first_process) && enter # a shell waits for `record`, so it can't end before this
+    if [ "$6" ]; then
         exec 2>/dev/null
-        { trap '' TERM; record "$5" <$TOP/pipe; } &
+        { trap '' TERM; record "$6" <$TOP/pipe; } &
     fi
-    until job=$(first_process); do pause 1; done
-    [ -z "$2" ] || { sleep "$2"; stop timeout "$3" "$4"; } &
+    until [ "$job" ] || job=$(first_process); do pause $poll_s; done
+    until [ -e $TOP/entered ] || enter || ! runs "$job"; do
+        [ $((tries -= 1)) -gt 0 ] && sleep 0.01 && continue
+        echo >$TOP/start
+        [ "$1" != outside ] || stop unreadable "$4" "$5"
+        break
+    done
+    [ -z "$3" ] || { sleep "$3"; stop timeout "$4" "$5"; } &
     while runs "$job"; do pause 1; done
-    if [ -z "$5" ] || leave_log "$6"; then
-        has_files "$1" || [ -e $TOP/cause ] || [ "$(output_size)" != 0 ] || exit 0
+    if [ -z "$6" ] || leave_log "$7"; then
+        [ "$1" ] || has_costly_files || [ -e $TOP/cause ] || [ "$(output_size)" != 0 ] || exit 0
     fi
     while :; do pause 3600; done
 }
 
-has_files() { # STAYS: `always`, or the seconds after which written files count
-    [ "$1" != always ] || return 0
-    [ "$1" ] && [ $(($(date +%s) - $(stat -c %Y $TOP/sent))) -ge "$1" ] || return
-    ! look work | sha256sum | cmp -s - $TOP/sent
+# The open files keep the job's container and its mounts readable after the job has ended. Of those
+# mounts, a search enters only sent folders and the image's volumes.
+enter() {
+    command exec 4<"/proc/$job/root" 5<"/proc/$job/ns/mnt" || return
+    awk -v top=$CONTAINER '$5 == "/" || $4 ~ /\/volumes\/[0-9a-f]+$/ { next }
+        $4 !~ /dir\/jobd\/root\// || $4 ~ /root\/jobd(\/|$)/ { print "-o -path " top $5 }
+    ' "/proc/$job/mountinfo" | sed 's/\\040/?/g' >$TOP/mounts
+    [ -s $TOP/mounts ] || return
+    [ -e $TOP/start ] || readlink "/proc/$job/cwd" >$TOP/start
+    mkdir $TOP/work && ln -s /proc/$$/fd/4 $TOP/$CONTAINER
+    stat -c %Z $TOP/$CONTAINER/dev >$TOP/entered # when the container was created
+} 2>/dev/null
+
+is_costly() {
+    [ "$costly_s" ] && [ $(($(date +%s) - $(stat -c %Y $TOP/sent))) -ge "$costly_s" ]
+}
+
+has_costly_files() {
+    is_costly && [ "$(written | grep -c '//$')" != 0 ]
 }
 
 pause() { # SECONDS: unlike a plain `sleep`, it lets a trap run
@@ -248,7 +294,7 @@ pause() { # SECONDS: unlike a plain `sleep`, it lets a trap run
 }
 
 # Kubernetes is stopping the Pod. If the job's hook holds the kubelet back, the job is stopped as by
-# JobD. JobD then needs a moment to read the log, and more to fetch the job's saved state.
+# JobD. JobD then needs a moment to read the log, and more to fetch the files of costly work.
 outlast_job() { # SIGNAL GRACE_S [SHORT_BYTES]
     true >$TOP/disturbed
     if [ "$job" ] && runs "$job"; then
@@ -261,6 +307,7 @@ outlast_job() { # SIGNAL GRACE_S [SHORT_BYTES]
         done
         [ -z "$3" ] || sleep 2
     fi
+    ! is_costly || true >$TOP/unsaved
     true >$TOP/stopped
     while [ -e $TOP/unsaved ]; do sleep 0.2; done
     [ -z "$3" ] || leave_log "$3"
@@ -302,10 +349,10 @@ archive() { # PATH...
     printf '%s\n' "$errors" >&2
 }
 
-look_at_copy() { # PATH: of a volume's copy. Two slashes end each name, which may have line breaks.
+look_at_copy() { # PATH: of a volume's copy
     cd $ROOT || exit 3
     chmod -R u+rX "$1" 2>/dev/null
-    find "$1" ! -type d -exec stat -c '%s %Y %n//' {} + 2>/dev/null
+    stamps "$1"
     echo end
 }
 
@@ -315,16 +362,34 @@ pack() { # BYTES [FOLDER]: the size of the names on stdin, one a line, and where
     archive $(head -c "$1")
 }
 
-# -- the job's saved state. The file `unsaved` arrives with it.
+# Begins with the job's first directory, or with an empty line if its container is closed to JobD.
+written() { # [HAS_ENDED]
+    cat $TOP/start 2>/dev/null
+    cd $ROOT/jobd || exit 3
+    [ -z "$1" ] || chmod -R u+rX work 2>/dev/null
+    stamps work | pick '!($0 in listed)' $TOP/sent
+    if read -r since 2>/dev/null <$TOP/entered && cd $TOP; then
+        set -f -- -name site-packages -o -name dist-packages -o -name node_modules
+        CHANGED='%Z ' stamps $CONTAINER/ $CONTAINER/jobd/home \( "$@" $(cat mounts) \) -prune -o |
+            pick "\$1 > $since || \$1 == $since && \$3 >= $since { sub(/[0-9]+ /, x); print }"
+    fi
+    echo end
+}
+
+# -- the job's saved state. The file `unsaved` arrives with it. The image's code is no part of it.
 
 look() { # FOLDER...
-    cd $ROOT/jobd && find "$@" ! -type d -exec stat -c '%s %Y %n' {} + 2>/dev/null
+    cd $ROOT/jobd && stamps "$@" | pick '!($0 in listed)' $TOP/image | sed 's|//$||'
     echo end
 }
 
 save() { # FOLDER...
     cd $ROOT/jobd || exit 3
     chmod -R u+rX "$@" 2>/dev/null
+    if [ -s $TOP/image ] && [ "$2" ]; then
+        stamps work | pick '$0 in listed' $TOP/image | sed 's|^[^ ]* [^ ]* ||; s|//$||' |
+            tr '\n' '\0' | xargs -0 rm -f
+    fi
     archive "$@"
 }
 

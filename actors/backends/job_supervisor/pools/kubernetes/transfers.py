@@ -4,23 +4,25 @@ from __future__ import annotations
 
 import asyncio
 import os
+import posixpath
 import re
 import tarfile
-from collections.abc import Awaitable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import chain
 from pathlib import Path, PurePosixPath
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.incoming import incoming, incoming_artifacts, unmatched_in
+from actors.backends.job_supervisor.incoming import incoming_artifacts, unmatched_in
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
 from actors.backends.job_supervisor.pools.kubernetes.programs import runner_files
 from actors.backends.job_supervisor.pools.kubernetes.script import (
+    CONTAINER,
     INPUT,
     ROOT,
     mount_points,
@@ -29,11 +31,14 @@ from actors.backends.job_supervisor.pools.kubernetes.script import (
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
 from actors.backends.job_supervisor.volume_copies import VolumeCopies
 from actors.backends.job_supervisor.work_files import archive_of
+from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
+from actors.core.files.nesting import is_inside
 from actors.core.files.patterns import Patterns
 from actors.core.files.settling import Stamps
 from actors.core.supervisor.launch import Launch, Work
+from actors.core.text.artifact_paths import as_collected, base_of, relative_only
 from actors.folders.archives import TAR_END, tar_header, tar_padding, tar_size
 from actors.folders.collecting import stand_in
 from actors.folders.state_archive import WORK, StateFile, state_pieces
@@ -45,11 +50,27 @@ from actors.limits import (
 from actors.model.job_files import Changes
 
 _STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
-_COPY_STAMP: Final = re.compile(r"(?s)(\d{1,20}) (-?\d{1,20}) \.(/.*?)//\n")
+_COPY_STAMP: Final = re.compile(r"(?s)(\d{1,20}) (-?\d{1,20}) (?:\./)?(.*?)//\n")
 _UNREADABLE: Final = re.compile(r"(?m)^tar: (?:can't open ')?(?:\./)?(.+?)'?: Permission denied$")
+_WORK: Final = f"/{CONTAINER_WORK}"
+_IN_CONTAINER: Final = f"{WORK}/{FROM_CONTAINER}/"
 _LISTING_BYTES: Final = 64 * 1024 * 1024
 _COMMAND_BYTES: Final = 64 * 1024
 _NO_WORK: Final = Work(directory="", chunks="", has_volume=False, first_folder="")
+
+
+class Written(NamedTuple):
+    """The files that a job has written, by their paths in its container."""
+
+    stamps: dict[str, tuple[int, int]]
+    start: str | None  # its first directory; "" if its container is closed, and None if unseen
+
+
+class Collected(NamedTuple):
+    """The paths of a job's artifacts in its container."""
+
+    paths: Collection[str] = ()
+    has_unmatched: bool = False
 
 
 class Transfers:
@@ -110,8 +131,8 @@ class Transfers:
             output.mkdir()
         return cause.strip()
 
-    async def fetch_artifacts(self, pod: Pod, launch: Launch) -> bool:
-        """Copy the artifacts, and return whether all patterns match. Raises CopyError, OSError."""
+    async def fetch_artifacts(self, pod: Pod, launch: Launch) -> Collected:
+        """Copy the artifacts. Raises CopyError, OSError."""
         work = launch.work
         assert work is not None, "a job with artifacts has a directory"
         volumes = await asyncio.to_thread(VolumeCopies, work, launch.folder, secret_targets(launch))
@@ -119,48 +140,75 @@ class Transfers:
         with incoming_artifacts(work) as archive:
             for copy in volumes.copies:
                 in_copies |= await self._fetch_changes(pod, volumes, copy, archive)
-            matches = await repeated(partial(self._list, pod, work, mount_points(launch)))
+            relative = relative_only(work.artifacts)
+            matches = await repeated(partial(self._list, pod, relative, mount_points(launch)))
             await self._pack_all(pod, matches.names, matches.unpackable, archive)
-            unmatched = await asyncio.to_thread(unmatched_in, archive, work.artifacts)
+            paths = [*in_copies, *(f"{_WORK}/{os.fsdecode(name)[2:]}" for name in matches.names)]
+            unmatched = await asyncio.to_thread(unmatched_in, archive, relative)
             # A result in a relative volume may be up to date, as `make` leaves it.
-            start = launch.cwd or f"/{CONTAINER_WORK}"
-            paths = await asyncio.to_thread(volumes.take_matches, unmatched, start, in_copies)
-            archive.seek(-len(TAR_END), os.SEEK_END)
-            await self._pack_paths(pod, paths, archive, start)
-        return not await asyncio.to_thread(Patterns(unmatched).unmatched, paths)
+            start = launch.cwd or _WORK
+            found = await asyncio.to_thread(volumes.take_matches, unmatched, start, in_copies)
+            await self._append(pod, found, archive, start)
+            wanted = [
+                *Patterns(unmatched).unmatched(found),
+                *filter(posixpath.isabs, work.artifacts),
+            ]
+            written = await self.written(pod, has_ended=True) if wanted else Written({}, None)
+            has_unmatched = False
+            for pattern in wanted:
+                # The image's code may write to its own directory, wherever it starts.
+                base = base_of(pattern) or (start if start != _WORK else written.start or _WORK)
+                found = volumes.take_matches([as_collected(pattern)], base, written.stamps)
+                top = base if is_inside([_WORK], base) else CONTAINER + base
+                await self._append(pod, found, archive, top)
+                paths += [posixpath.join(base, name) for name in found]
+                has_unmatched |= not found
+        return Collected(paths, has_unmatched)
+
+    async def _append(self, pod: Pod, paths: Sequence[str], archive: BinaryIO, top: str) -> None:
+        archive.seek(-len(TAR_END), os.SEEK_END)
+        await self._pack_paths(pod, paths, archive, top)
 
     async def _fetch_changes(
         self, pod: Pod, volumes: VolumeCopies, copy: Changes, archive: BinaryIO
     ) -> dict[str, tuple[int, int]]:
         """Append the changes to a copy, and return the sizes and times of all of its files."""
         lines = await repeated(partial(self._lines, pod, "look_at_copy", [f".{copy.path}"]))
-        stamps = {path: (int(size), int(time)) for size, time, path in _COPY_STAMP.findall(lines)}
+        stamps = _stamps_in(lines)
         paths = await asyncio.to_thread(volumes.candidates, copy, stamps)
         with volumes.scratch_file() as found:
             await self._pack_paths(pod, [path[1:] for path in paths], found, "/")
             await asyncio.to_thread(volumes.append, copy, found, "/", archive)
         return stamps
 
-    async def look_at_folder(self, pod: Pod, left_out: Sequence[str]) -> Stamps:
-        """Return the size and the time of each file in the working directory. Raises CopyError."""
-        # `list` makes the files readable, and only its output has names with a line break intact.
-        listing = await repeated(partial(self._listing, pod, ("list", *left_out)))
-        names = {name.removeprefix("./") for name in listing.split("\0")}
-        seen = await repeated(partial(self.look, pod, [WORK]))
-        stamps = {path.removeprefix(f"{WORK}/"): stamp for path, stamp in seen.items()}
-        odd = dict.fromkeys((name for name in names if "\n" in name), (0, 0))
-        return {path: stamp for path, stamp in stamps.items() if path in names} | odd
+    async def written(self, pod: Pod, *, has_ended: bool) -> Written:
+        """List the files that a job has written. Raises CopyError."""
+        if not pod.lists_written_files:
+            lines = await repeated(partial(self._lines, pod, "look_at_copy", [f".{_WORK}"]))
+            return Written(_stamps_in(lines), None)
+        lines = await repeated(partial(self._lines, pod, "written", ["yes" if has_ended else ""]))
+        start = None
+        if lines.startswith(("/", "\n")):
+            start, _, lines = lines.partition("\n")
+        stamps = await asyncio.to_thread(_stamps_in, lines)
+        return Written({path_of(name[1:]): stamp for name, stamp in stamps.items()}, start)
 
-    async def fetch_folder(self, pod: Pod, paths: Sequence[str], place: Path) -> None:
-        """Copy files of the working directory into an archive. Raises CopyError, OSError."""
-        with incoming(place, keeps_reserve=True) as archive:
-            await self._pack_paths(pod, paths, archive)
+    async def fetch_written(self, pod: Pod, names: Iterable[str], archive: BinaryIO) -> list[str]:
+        """Begin an archive with some of those files, by `name_of`. Return the unreadable ones."""
+        by_top: dict[str, list[str]] = {"/jobd": [], "/..": []}
+        for name in names:
+            by_top["/.." if name.startswith(_IN_CONTAINER) else "/jobd"].append(name)
+        unread = []
+        for top, its_names in by_top.items():
+            unread += await self._pack_paths(pod, its_names, archive, top)
+            archive.truncate(archive.seek(-len(TAR_END), os.SEEK_END))
+        return unread
 
     async def _pack_paths(
-        self, pod: Pod, paths: Sequence[str], archive: BinaryIO, top: str = ""
-    ) -> None:
+        self, pod: Pod, paths: Sequence[str], archive: BinaryIO, top: str
+    ) -> list[str]:
         names = [os.fsencode(f"./{path}") for path in paths if "\n" not in path]
-        await self._pack_all(pod, names, [path for path in paths if "\n" in path], archive, top)
+        return await self._pack_all(pod, names, [e for e in paths if "\n" in e], archive, top)
 
     async def _pack_all(
         self,
@@ -169,14 +217,15 @@ class Transfers:
         unpackable: Iterable[str],
         archive: BinaryIO,
         top: str = "",
-    ) -> None:
-        """End an archive with files of the job's folder, or else of the folder `top`."""
+    ) -> list[str]:
+        """End an archive with files of the job's folder or of `top`. Return the unreadable ones."""
         missing = list(unpackable)
         for batch in _batches(names):
             missing += await repeated(partial(self._pack, pod, batch, top, archive, archive.tell()))
         for path in missing:
             archive.write(stand_in(path).tobuf())
         archive.write(TAR_END)
+        return missing
 
     async def fetch_named(
         self, pod: Pod, folders: Iterable[str], paths: Iterable[str], archive: BinaryIO
@@ -220,8 +269,8 @@ class Transfers:
         archive.write(TAR_END)
         return _UNREADABLE.findall(errors)
 
-    async def _list(self, pod: Pod, work: Work, left_out: Sequence[str]) -> Matches:
-        matches = Matches(work.artifacts)
+    async def _list(self, pod: Pod, patterns: Sequence[str], left_out: Sequence[str]) -> Matches:
+        matches = Matches(patterns)
 
         async def feed(data: bytes) -> None:
             await asyncio.to_thread(matches.feed, data)  # many patterns on deep paths are slow
@@ -266,6 +315,24 @@ class Matches:
                 self.unpackable.append(path)
             else:
                 self.names.append(name)
+
+
+def name_of(path: str) -> str:
+    """Return the name that a file of the job's container has in a copy."""
+    if path.startswith(f"{_WORK}/"):
+        return WORK + path.removeprefix(_WORK)
+    return _IN_CONTAINER + path[1:]
+
+
+def path_of(name: str) -> str:
+    """The inverse of `name_of`."""
+    if name.startswith(_IN_CONTAINER):
+        return f"/{name.removeprefix(_IN_CONTAINER)}"
+    return _WORK + name.removeprefix(WORK)
+
+
+def _stamps_in(lines: str) -> dict[str, tuple[int, int]]:
+    return {f"/{path}": (int(size), int(time)) for size, time, path in _COPY_STAMP.findall(lines)}
 
 
 def _batches(names: Iterable[bytes]) -> Iterator[bytes]:

@@ -69,6 +69,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "folder": folder,
         "state": state,
         "folder_terms": pool.folder_terms,
+        "copy_every_s": pool.copy_every_ms / 1000,
     }
 
 

@@ -9,12 +9,16 @@ from __future__ import annotations
 
 import asyncio
 import os
+from collections import defaultdict
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from functools import partial
+from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
+from actors.backends.job_files.other_files import lack
 from actors.backends.job_supervisor.complaints import complain
 from actors.backends.job_supervisor.incoming import CannotStoreError, incoming
 from actors.backends.job_supervisor.pools.copying import (
@@ -23,7 +27,7 @@ from actors.backends.job_supervisor.pools.copying import (
     check_tries,
     repeated,
 )
-from actors.backends.job_supervisor.pools.held_state import HeldState
+from actors.backends.job_supervisor.pools.held_state import HeldState, room_for_other_files
 from actors.backends.job_supervisor.pools.port import (
     PROGRESS_STREAM,
     End,
@@ -36,7 +40,9 @@ from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.ray_gateway.wire import (
     ESSENTIAL_KEYS,
     NOT_A_FILE,
+    OTHER,
     SHARED_FILES,
+    STATE,
     Channel,
     Message,
     Watchdog,
@@ -64,6 +70,15 @@ Dial = Callable[..., Coroutine[Any, Any, Channel]]
 _OpenFile = Callable[[], AbstractContextManager[BinaryIO]]
 
 
+@dataclass
+class _Copies:
+    """The gateway's copies of one part of an attempt's files."""
+
+    numbers: range = range(0)  # of those that are still to be stored
+    is_awaited: bool = False  # the latest isn't here yet
+    is_last: bool = False
+
+
 class Link:
     """Carries requests to the gateway, and its reports to `events`.
 
@@ -81,13 +96,11 @@ class Link:
         self._dial = dial
         self._events = events
         self._attached: dict[str, Handover] = {}  # until they are forgotten
-        self._transfers: dict[str, asyncio.Task[None]] = {}  # by attempt, or by digest of files
+        self._transfers: dict[str, asyncio.Task[None]] = {}  # by attempt, copy or digest of files
         self._uploads = asyncio.Semaphore(_TRANSFERS)
         self._downloads = asyncio.Semaphore(_TRANSFERS)
         self._broken_uploads: dict[str, list[str]] = {}  # the causes, by attempt
-        # The attempts whose latest copy isn't here yet, and whether that is their last.
-        self._newer_states: dict[str, bool] = {}
-        self._numbers: dict[str, range] = {}  # of the copies that are still to be stored
+        self._copies: defaultdict[tuple[str, str], _Copies] = defaultdict(_Copies)  # by key, part
         self._failure: BaseException | None = None  # of the transfer that has ended the link
 
     def attach(self, handover: Handover) -> None:
@@ -107,18 +120,23 @@ class Link:
                 self._events.ended(key, End("spawn", _OLD_GATEWAY))
                 return
             if key not in self._known:
-                self._numbers[key] = range(2, 2)  # the first copy is the one that this node sends
+                self._copies[key, STATE].numbers = range(2, 2)  # this node sends the first copy
         elif key not in self._known:
             self._events.missing(key, _MISSING)
         self._attached[key] = handover
+        self._tell_room()
         self.channel.post("attach", given, key=key, position=handover.position, launch=launch)
+
+    def _tell_room(self) -> None:
+        for handover in islice(self._attached.values(), 1):  # all are on the same disk
+            self.channel.post("room", size_bytes=room_for_other_files(handover.directory))
 
     def forget(self, key: str) -> None:
         """Ask the gateway to remove an attempt."""
         self._attached.pop(key, None)
         self._broken_uploads.pop(key, None)
-        self._newer_states.pop(key, None)
-        self._numbers.pop(key, None)
+        for part in (STATE, OTHER):
+            self._copies.pop((key, part), None)
         self.channel.post("forget", key=key)
 
     async def run(self) -> None:
@@ -131,6 +149,7 @@ class Link:
                 watchdog.heard()
                 if message["op"] == "listed":
                     self._events.listed(message["keys"])
+                    self._tell_room()
                 elif (handover := self._attached.get(message.get("key", ""))) is not None:
                     with working_for(handover.key, self._events):
                         self._report(handover, message, data)
@@ -153,19 +172,26 @@ class Link:
             case "want" if message["digest"] not in self._transfers:
                 self._transfer(key, self._upload(handover, message["digest"]), message["digest"])
             case "noted":
-                self._note(handover, message["text"])
+                self._note(handover, message.get("part", STATE), message["text"])
             case "copied" if not message["is_initial"] or HeldState(handover).is_elsewhere:
-                self._newer_states[key] = message["is_last"]
-                first, end = message.get("numbers", (0, 0))  # an older gateway has a single copy
-                self._numbers[key] = range(max(first, self._numbers.get(key, range(0)).start), end)
-                if key not in self._transfers or self._transfers[key].done():
-                    self._transfer(key, self._follow_state(handover))
+                self._copied(handover, STATE, message)
+            case "copied_other":
+                self._copied(handover, OTHER, message)
             case "ended":
-                copying = self._transfers.get(key)
-                self._transfer(key, self._collect(handover, message, data, copying))
+                self._transfer(key, self._collect(handover, message, data))
 
-    def _transfer(self, key: str, transfer: Coroutine[Any, Any, None], digest: str = "") -> None:
-        name = digest or key
+    def _copied(self, handover: Handover, part: str, message: Message) -> None:
+        copies, name = self._copies[handover.key, part], f"{part} copy of {handover.key}"
+        first, end = message.get("numbers", (0, 0))  # an older gateway has a single copy
+        copies.numbers = range(max(first, copies.numbers.start), end)
+        copies.is_awaited, copies.is_last = True, message["is_last"]
+        if part == OTHER and copies.is_last:  # the artifacts come first
+            return
+        if name not in self._transfers or self._transfers[name].done():
+            self._transfer(handover.key, self._follow_copies(handover, part), name)
+
+    def _transfer(self, key: str, transfer: Coroutine[Any, Any, None], name: str = "") -> None:
+        name = name or key
 
         def done(task: asyncio.Task[None]) -> None:
             if self._transfers.get(name) is task:
@@ -200,42 +226,38 @@ class Link:
         await asyncio.sleep(_UPLOAD_AGAIN_S)
         self.channel.post("wants")  # it answers if an attempt still lacks its files
 
-    async def _follow_state(self, handover: Handover) -> None:
-        try:
-            await self._store_state(handover)
-        except CopyError as error:
-            self._note(handover, f"the node can't store the checkpoint: {error}")
+    async def _follow_copies(self, handover: Handover, part: str) -> None:
+        if error := await self._store_copies(handover, part):
+            self._note(handover, part, f"the node can't store a copy of the job's files: {error}")
 
-    def _note(self, handover: Handover, problem: str) -> None:
-        HeldState(handover).report(problem)
+    def _note(self, handover: Handover, part: str, problem: str) -> None:
+        HeldState(handover, is_other=part == OTHER).report(problem)
         self._events.noted(handover.key, problem)
 
-    async def _store_state(self, handover: Handover) -> None:
-        """Fetch the latest copy of an attempt's saved state. Raises as `_download` does."""
-        key, state = handover.key, HeldState(handover)
-        while key in self._newer_states and state.folders:
-            is_last = self._newer_states.pop(key)
+    async def _store_copies(self, handover: Handover, part: str) -> str:
+        """Fetch the latest copy of a part, or return why that is hopeless. Raises OSError."""
+        key, held = handover.key, HeldState(handover, is_other=part == OTHER)
+        copies = self._copies[key, part]
+        while copies.is_awaited and held.folders:
+            is_last, copies.is_awaited = copies.is_last, False
             try:
-                numbers = self._numbers[key] or [self._numbers[key].stop - 1]
+                numbers = copies.numbers or [copies.numbers.stop - 1]
                 for number in numbers:
-                    await self._download(key, "state", state.receiving, number)
-                    await state.replace(is_last=is_last and number == numbers[-1])
-                    if number in (rest := self._numbers.get(key, range(0))):
-                        self._numbers[key] = range(number + 1, rest.stop)
-            except BaseException:
-                self._newer_states.setdefault(key, is_last)
+                    await self._download(key, part, held.receiving, number)
+                    await held.replace(is_last=is_last and number == numbers[-1])
+                    if number in copies.numbers:
+                        copies.numbers = range(number + 1, copies.numbers.stop)
+            except BaseException as error:
+                copies.is_awaited = True
+                if isinstance(error, CopyError):
+                    return str(error)
                 raise
+        return ""
 
-    async def _collect(
-        self,
-        handover: Handover,
-        message: Message,
-        inline: bytes,
-        copying: asyncio.Task[None] | None,
-    ) -> None:
+    async def _collect(self, handover: Handover, message: Message, inline: bytes) -> None:
         """Store all files of an ended attempt, and then report its end."""
-        if copying is not None:
-            await cancel(copying)
+        names = (f"{part} copy of {handover.key}" for part in (STATE, OTHER))
+        await cancel(*filter(None, map(self._transfers.get, names)))
         known = {name: message["end"][name] for name in End._fields if name in message["end"]}
         end, work, pool = End(**known), handover.launch.work, handover.launch.pool or InPool()
         try:
@@ -252,25 +274,25 @@ class Link:
             except CopyError as error:
                 why = f"its artifacts can't be stored on the node: {error}"
                 end = end._replace(artifacts_error=why)
-        folder_error = message["end"].get("folder_error")
-        try:
-            if message.get("has_folder") and not folder_error:
-                folder = partial(
-                    incoming, Path(handover.directory, LEFT_FOLDER), keeps_reserve=True
-                )
-                await self._download(handover.key, "folder", folder)
-        except CopyError as error:
-            folder_error = error
-        if folder_error:
-            self._events.left_behind(handover.key, f"its folder can't be kept: {folder_error}")
-        state_error = message["end"].get("state_error")
-        try:
-            await self._store_state(handover)
-        except CopyError as error:
-            state_error = error
+        state_error = await self._store_copies(handover, STATE) or message["end"].get("state_error")
         end = end.without_state(handover.launch, state_error) if state_error else end
+        if problem := await self._store_others(handover, message):
+            self._events.left_behind(handover.key, problem)
         caches = tuple((path, size) for path, size in end.skipped_caches)  # they arrive as lists
         self._events.ended(handover.key, end._replace(skipped_caches=caches))
+
+    async def _store_others(self, handover: Handover, message: Message) -> str:
+        """Store the other files of an ended attempt, and name those that are missing."""
+        end, error = message["end"], await self._store_copies(handover, OTHER)
+        if message.get("has_folder"):  # from a gateway of 0.9.0
+            folder = partial(incoming, Path(handover.directory, LEFT_FOLDER), keeps_reserve=True)
+            try:
+                await self._download(handover.key, "folder", folder)
+            except CopyError as failure:
+                error = str(failure)
+        if error := error or end.get("other_error", ""):
+            return lack(end.get("other_files", ""), error)
+        return str(end.get("folder_error") or "")
 
     async def _store_output(self, handover: Handover, size: int, inline: bytes) -> None:
         """Write the output. One that is too large, or no file, stays recognisable as that."""

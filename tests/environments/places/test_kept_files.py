@@ -1,0 +1,135 @@
+"""Costly work keeps the same files in every place, however it ends."""
+
+import pytest
+
+from tests.environments.places.places import TRAIN
+from tests.environments.places.table import CONTAINERS, PODS
+from tests.integration.job_files.conftest import artifacts, kept_files
+from tests.integration.node_process import TERMINAL, until
+from tests.support.jobctl import Laptop
+
+pytestmark = pytest.mark.timeout(900)
+
+PATIENCE_S = 240
+POOLS = ("ray", *PODS)
+MODEL = {"model/weights": b"trained\n"}
+OTHERS = {"checkpoints/last.json": b"3\n", "metrics.csv": b"1\n2\n3\n"}
+STATES = {"success": "succeeded", "crash": "failed", "cancel": "cancelled", "evict": "failed"}
+
+
+def only_in(place_name, *places):
+    if place_name not in places:
+        pytest.skip("the story doesn't apply to this place")
+
+
+def below(folder, files):
+    return {f"jobd-container{folder}/{path}": data for path, data in files.items()}
+
+
+class Training:
+    """A job that runs `TRAIN`, up to its end."""
+
+    def __init__(self, place, folder, ending, *flags, image="tools", command=("sh", "train.sh")):
+        (folder / "train.sh").write_text(TRAIN)
+        self.node = node = place.node
+        flags = [*place.flags(""), *place.costly_flags(), f"--env=ENDING={ending}", *flags]
+        flags += ["--image", f"{place.image(image)}:test"] if place.image else []
+        words = ["--", *command] if command else []
+        submitted = Laptop(node, folder)("run", "--detach", *flags, *words, code=0)
+        assert "warning" not in submitted.err
+        self.id = submitted.text.strip()
+        try:
+            until(lambda: self.has_ended() or "trained" in self.log(), PATIENCE_S)
+            if ending not in ("success", "crash") and not self.has_ended():
+                getattr(place, ending)(self.id)
+            until(self.has_ended, PATIENCE_S)
+        finally:
+            if not self.has_ended():
+                place.cancel(self.id)
+        self.job = node.job(self.id)
+        assert self.job["state"] == STATES.get(ending, "failed"), (self.job["detail"], self.log())
+
+    def has_ended(self):
+        return self.node.job(self.id)["state"] in TERMINAL
+
+    def log(self):
+        lines = self.node.logs(self.id) if self.node.job(self.id)["attempt"] else ()
+        return "".join(each["text"] for each in lines)
+
+    def artifacts(self):
+        return artifacts(self.node, self.id)
+
+    def others(self, *artifacts):
+        """Return the kept files. Places may differ in keeping sent files and artifacts twice."""
+        kept = kept_files(self.node, self.id)
+        if self.job["pool"] is None:  # a node needn't copy its folder, so packages stay there
+            kept.pop("node_modules/package", None)
+        return {path: kept[path] for path in kept.keys() - {"train.sh", "halfway", *artifacts}}
+
+
+@pytest.mark.parametrize("ending", STATES)
+def test_a_training_keeps_its_model_and_its_other_files(place_name, place, ending, tmp_path):
+    only_in(place_name, *POOLS, *(() if ending == "evict" else ("node", "docker")))
+    training = Training(place, tmp_path, ending, "--send", ".", "--get", "model/")
+    assert training.artifacts() == MODEL
+    assert training.others(*MODEL) == OTHERS
+    assert not training.job["notices"]
+
+
+def test_a_lost_machine_leaves_a_regular_copy_without_temporary_files(place_name, place, tmp_path):
+    only_in(place_name, *POOLS)
+    flags = ["--send", ".", "--set=checkpoint.copy_every=2s", "--set=node_lost=fail"]
+    command = ["sh", "-ec", "echo >/tmp/scratch; sh train.sh" if place.image else "sh train.sh"]
+    training = Training(place, tmp_path, "lose_after_model", *flags, command=command)
+    assert training.others() == MODEL | OTHERS
+    assert "files_left_in_pool" in str(training.job["notices"])
+
+
+@pytest.mark.parametrize("ending", ["success", "evict"])
+def test_an_image_with_its_own_code_keeps_its_files(place_name, place, ending, tmp_path):
+    only_in(place_name, "pod", *(() if ending == "evict" else ("docker",)))
+    training = Training(place, tmp_path, ending, image="train", command=())
+    assert training.others() == below("/app", MODEL | OTHERS)
+
+
+@pytest.mark.parametrize(
+    ("flags", "others"),
+    [
+        (("--get", "model/"), OTHERS),
+        (("--get", "model/", "--cwd", "/app"), below("/app", OTHERS)),
+        (("--get", "/app/model/"), below("/app", OTHERS)),
+    ],
+    ids=["relative", "cwd", "absolute"],
+)
+def test_an_image_with_its_own_code_returns_its_model(place_name, place, flags, others, tmp_path):
+    only_in(place_name, "docker", "pod")
+    training = Training(place, tmp_path, "success", *flags, image="train", command=())
+    assert training.artifacts() == MODEL
+    assert training.others(*MODEL) == others
+    assert not training.job["notices"]
+
+
+@pytest.mark.parametrize("command", ["sh -c", "env sh -c"])
+def test_a_short_job_returns_an_artifact_from_its_cwd(place_name, place, command, tmp_path):
+    only_in(place_name, "docker", "pod")
+    line = "sleep 0.1; " * command.startswith("env") + "echo 1 >out"
+    flags = [*place.flags(""), "--image", "app:test", "--cwd", "/app", "--get", "out"]
+    Laptop(place.node, tmp_path)("run", *flags, "--", *command.split(), line, code=0)
+    assert (tmp_path / "out").read_text() == "1\n"
+
+
+def test_a_container_keeps_no_system_files(place_name, place, tmp_path):
+    only_in(place_name, *CONTAINERS)
+    line = 'mkdir -p "$HOME/.cache"; echo | tee "$HOME/.cache/x" /tmp/kept /etc/x; sh train.sh'
+    training = Training(place, tmp_path, "success", "--send", ".", command=["sh", "-c", line])
+    assert training.others() == MODEL | OTHERS | below("/tmp", {"kept": b"\n"})
+
+
+def test_the_next_run_in_a_workspace_finds_the_checkpoint(place_name, place, tmp_path):
+    only_in(place_name, "node", "docker", *POOLS)
+    flags = ("--workspace", ".", "--get", "model/")
+    Training(place, tmp_path, "crash", *flags)
+    training = Training(place, tmp_path, "success", *flags, "--env=EPOCHS=5")
+    assert "from epoch 3" in training.log()
+    assert training.artifacts() == MODEL
+    assert kept_files(place.node, training.id)["metrics.csv"] == b"1\n2\n3\n4\n5\n"
