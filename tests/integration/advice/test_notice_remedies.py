@@ -30,8 +30,8 @@ FOLLOWED_ELSEWHERE = {
     "test_a_doubtful_sign_in_keeps_its_access_until_it_is_revoked",
     "files_left_in_container": "integration/containers/test_like_docker_cp.py::"
     "test_containerd_keeps_the_files_that_follow_its_advice",
-    "files_left_in_pool": "environments/ray/test_twins.py::"
-    "test_a_gateway_of_0_8_0_finishes_its_jobs",
+    "files_left_in_pool": "integration/ray_gateway/test_gateway.py::"
+    "test_a_low_disk_takes_the_artifacts_and_the_small_files",
     "fresh_start": "cluster/test_moves.py::test_a_job_survives_its_machine_and_a_damaged_copy",
     "killed_for_neighbor": "environments/ray/test_memory.py::"
     "test_the_advised_policy_spares_the_neighbor",

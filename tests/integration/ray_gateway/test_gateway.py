@@ -201,6 +201,9 @@ def test_a_low_disk_takes_the_artifacts_and_the_small_files(holder, tmp_path, mo
     assert (tmp_path / ARCHIVE).stat().st_size > 6_000_000
     assert returned_files(holder, key) == WRITTEN
     assert holder.warnings[key].startswith("the job's folder lacks large: the disk")
+    monkeypatch.undo()
+    holder.end_of(again := writing(holder, tmp_path, script, ("out",), folder_terms=(0, 0)))
+    assert returned_files(holder, again) == [*WRITTEN, "large"]
 
 
 def test_a_killed_keeper_leaves_the_last_regular_copy(holder, tmp_path):
