@@ -5,12 +5,14 @@ from __future__ import annotations
 import ast
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
 from actors.core.python.variables import (
+    BUILD_RECORD,
     INSTALLER_FILES,
     OWN_PACKAGE,
     PROJECT,
@@ -97,15 +99,17 @@ def _project_of_job(job_id: str) -> dict[str, Any]:
         "dependencies": spec["backend"].get("dependencies"),
         "python": spec["backend"].get("python"),
         "files": files,
-        "environment": {name: os.environ[name] for name in names if _shapes_packages(name)},
+        "environment": {name: os.environ[name] for name in _shaping_packages(names)},
     }
 
 
-def _shapes_packages(variable: str) -> bool:
-    from actors.core.supervisor.build_variables import is_for_compilers
-
+def _shaping_packages(variables: Iterable[str]) -> list[str]:
+    """Return those of this job's variables that have chosen its packages, or built them."""
+    of_builds: list[str] = []
+    with suppress(OSError):  # the job uses the node's own packages
+        of_builds = Path(sys.prefix, BUILD_RECORD).read_text("utf-8").split()[1:]
     prefixes = ("UV_", "SSL_CERT_", PROJECT, *INSTALLER_FILES)
-    return variable.startswith(prefixes) or is_for_compilers(variable)
+    return [name for name in variables if name.startswith(prefixes) or name in of_builds]
 
 
 def _is_chosen(package: str, files: Any) -> bool:

@@ -26,7 +26,6 @@ from actors.backends.python import READY
 from actors.backends.python.environments import skipped
 from actors.backends.python.environments.declared import install_with_declared, retry_declared
 from actors.backends.python.environments.interpreters import python_version
-from actors.backends.python.environments.named_variables import record_names
 from actors.backends.python.environments.resolution import (
     WITH_HASHES,
     Request,
@@ -37,6 +36,7 @@ from actors.backends.python.environments.resolution import (
     resolve,
 )
 from actors.backends.python.environments.retention import installing, is_held, make_room, remove
+from actors.backends.python.environments.source_builds import record_builds
 from actors.backends.python.environments.uv import (
     UvError,
     configure_uv,
@@ -52,8 +52,10 @@ from actors.core.python.install_settings import (
     settings_in,
     toml_text,
 )
+from actors.core.python.local_projects import projects_in
 from actors.core.python.pylock import settings_of, without_hashes
 from actors.core.python.variables import (
+    BUILD_VARIANT,
     CALLER_PACKAGES,
     HASHES,
     INSTALLER_FILES,
@@ -145,6 +147,7 @@ def _build(path: Path, python: str, requirements: list[str]) -> None:
         _add_pip(path)
     if has_client:
         _add_client(path, is_own=is_own)
+    _record(path)
     _finish(path)
 
 
@@ -157,12 +160,18 @@ def _complete(path: Path, requirements: list[str]) -> None:
     retry_declared(request, _settings())
     if not (path / "bin/pip").exists():  # an earlier release has failed to install it
         _add_pip(path)
+    _record(path)
     if not (path / skipped.DEPENDENCIES).exists():
         _finish(path)
 
 
+def _record(path: Path) -> None:
+    projects = projects_in(os.environ.get(LOCAL_PROJECTS, "[]"))
+    has_asked_build = any(project.declared_in for project in projects)
+    record_builds(path, os.environ.get(BUILD_VARIANT, ""), has_asked_build=has_asked_build)
+
+
 def _finish(path: Path) -> None:
-    record_names(path, Path(os.environ["UV_CACHE_DIR"]))
     sync_file_system(path)  # or after a power loss, the marks could be there without the packages
     if not (path / skipped.DEPENDENCIES).exists():
         (path / skipped.SETTLED).touch()

@@ -22,10 +22,11 @@ INSTALLER_FILES: Final = {
 PROJECT_PYTHON: Final = "JOBD_PROJECT_PYTHON"  # a variable with the sender's version, such as 3.12
 PROJECT_ORIGIN: Final = "JOBD_ORIGIN_ID"  # a variable by which a node recognizes a project
 # The installer's variables with a specifier to try first, the names of the environments whose
-# versions it should keep, and a digest of the variables that shape its builds.
+# versions it should keep, and a digest of the variables that shape its builds, with their names.
 PREFERRED_PYTHON: Final = "JOBD_PREFERRED_PYTHON"
 PREVIOUS_ENVIRONMENTS: Final = "JOBD_PREVIOUS_ENVIRONMENTS"
 BUILD_VARIANT: Final = "JOBD_BUILD_VARIANT"
+BUILD_RECORD: Final = "built-with"  # an environment's file with that value, if it has source builds
 PROJECT_CHOICES: Final = "JOBD_PROJECT_CHOICES"  # a variable with uv's --extra and --group options
 FROM_PROJECT: Final = "JOBD_FROM_PROJECT"  # a variable that marks the values from `project`
 LOCAL_PROJECTS: Final = "JOBD_LOCAL_PROJECTS"  # a variable of a command; see `local_projects.py`

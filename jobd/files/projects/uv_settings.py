@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.core.python.install_settings import INDEX_SETTINGS
-from actors.core.supervisor.build_variables import is_credential
 from actors.errors import InvalidInput
 from actors.model.notice import Notice
 from jobd.files.projects.project_files import read_toml, table_of, workspace_root
 from jobd.notices import report_once
 
+_CREDENTIAL: Final = re.compile(r"\w*(TOKEN|PASSWORD|PASSWD|SECRET)|(\w+_)?(KEY|PASS|PAT)")
 _BUILDING: Final = frozenset(
     (
         *("config-settings", "config-settings-package", "build-constraint-dependencies"),
@@ -127,7 +127,7 @@ def without_credentials(table: dict[str, Any]) -> dict[str, Any]:
 
 def _is_private(name: str, value: object) -> bool:
     is_variable = "_" in name and isinstance(value, str)  # unlike the package tiktoken
-    return is_credential(name.upper() if is_variable else name)
+    return _CREDENTIAL.fullmatch(name.upper() if is_variable else name) is not None
 
 
 def _plain(value: object) -> object:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from jobd.client import Client
 from tests.integration.node_process import running
 from tests.integration.python.conftest import write_wheel
 from tests.integration.python.project_kinds import (
@@ -22,6 +23,7 @@ from tests.integration.python.uv_project import UvProject
 from tests.support.package_indexes import serving_indexes
 
 _OWN_PYTHON = f"3.{sys.version_info.minor}"
+_MINT = {"FLAVOR": "mint"}
 
 
 @pytest.fixture
@@ -92,7 +94,7 @@ def test_other_compiler_variables_get_another_build_but_the_same_downloads(proje
     project.variables |= {"UV_CACHE_DIR": str(tmp_path / "blank"), "CMAKE_ARGS": "cuda"}
     assert _with_list(project, "native\ncv")["native"] == "built ['cuda']"
     unpacked = _unpacked_at(project, "cv")
-    project.in_job({"MAX_JOBS": "2", "FLAVOR": "mint"})
+    project.in_job({"MAX_JOBS": "2"})
     assert "Installed" not in project.log
     assert project.in_job({"CMAKE_ARGS": "rocm"})["native"] == "built ['rocm']"
     del project.variables["CMAKE_ARGS"]
@@ -100,22 +102,19 @@ def test_other_compiler_variables_get_another_build_but_the_same_downloads(proje
     assert _unpacked_at(project, "cv") == unpacked
 
 
-def test_a_build_gets_the_variables_that_its_files_name(project):
-    source = project.root / "native-1.0"
-    (source / "CMakeLists.txt").write_text("set(TASTE $ENV{FLAVOR})")
-    shutil.make_archive(
-        f"{project.root}/pypi/native/native-1.0", "gztar", project.root, source.name
-    )
-    assert _with_list(project, "native", {"FLAVOR": "mint"})["native"] == "built ['mint']"
-    assert project.in_job({"FLAVOR": "mint", "EPOCHS": "3"})["native"] == "built ['mint']"
-    assert "Installed" not in project.log
+def test_a_build_gets_the_variables_of_its_job_as_in_a_shell(project):
+    project.variables["FLAVOR"] = "mint"
+    built = _with_list(project, "native")
+    assert built == project.in_shell("pip install --no-cache native")
+    assert built == project.in_job() and "Installed" not in project.log
+    del project.variables["FLAVOR"]
     assert project.in_job()["native"] == "built []"
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("source", ["project", "git"])
 def test_so_does_the_build_of_a_project_or_a_repository(project, tmp_path, source):
-    files = package("app", []) | {"setup.py": "os.environ.get('FLAVOR')"}
+    files = package("app", [])
     if source == "git":
         (repository := tmp_path / "repository").mkdir()
         for name, text in files.items():
@@ -126,7 +125,60 @@ def test_so_does_the_build_of_a_project_or_a_repository(project, tmp_path, sourc
         files = {"requirements.txt": ""}
     project.write(files)
     keys = {"dependencies": [f"app @ git+file://{repository}"]} if source == "git" else {}
-    assert project.in_job({"FLAVOR": "mint"}, **keys)["app"] == "built ['mint']"
+    for flavor in ("mint", "lime"):
+        assert project.in_job({"FLAVOR": flavor}, **keys)["app"] == f"built ['{flavor}']"
+
+
+@pytest.mark.thorough
+def test_jobs_with_other_variables_share_an_environment_of_wheels(project):
+    _with_list(project, "cv", {"CMAKE_ARGS": "cuda", "LR": "1"})
+    for variables in ({"LR": "2"}, {}):
+        project.in_job(variables)
+        assert "Installed" not in project.log
+
+
+@pytest.mark.thorough
+def test_jobs_that_start_together_get_their_own_builds(project):
+    backend = "import os, time; time.sleep(1); assert os.getenv('FLAVOR') != 'bad'\n"
+    (file := project.root / "native-1.0/backend.py").write_text(backend + file.read_text())
+    shutil.make_archive(
+        f"{project.root}/pypi/native/native-1.0", "gztar", project.root, "native-1.0"
+    )
+    code = "import native; print(open(native.__file__).read())"
+    spec = {"name": "a", "type": "python", "code": code, "dependencies": ["native"]}
+    spec["resources"] = {"cpu": 0.1}
+    with Client() as client:
+        bad, *jobs = client.submit_many(
+            spec | {"environment": project.variables | {"FLAVOR": flavor}}
+            for flavor in ("bad", "mint", "lime")
+        )
+    assert project.node.ended(bad.id)["state"] == "failed"
+    for job, flavor in zip(jobs, ("mint", "lime"), strict=True):
+        assert project.node.ended(job.id)["state"] == "succeeded"
+        assert f"built ['{flavor}']" in str(project.node.logs(job.id))
+
+
+@pytest.mark.thorough
+def test_a_child_gets_the_build_of_its_parent(project):
+    program = f"""
+import jobd
+
+@jobd.job(project=True, resources={{"cpu": 0.1}})
+def child():
+    import native
+    return open(native.__file__).read()
+
+@jobd.job(project=True, resources={{"cpu": 0.1}}, environment={project.variables | _MINT})
+def parent():
+    return child.submit().result()
+
+if __name__ == "__main__":
+    print(parent.submit().result())
+"""
+    project.write({"requirements.txt": "native", "main.py": program})
+    assert os.environ["JOBD_DATA"] == str(project.node.data)
+    printed = subprocess.check_output([sys.executable, "main.py"], cwd=project.folder, text=True)
+    assert "built ['mint']" in printed
 
 
 def test_builds_get_the_variables_of_their_node_but_no_secret(project, tmp_path, monkeypatch):

@@ -31,6 +31,7 @@ from actors.backends.python.environments.choice import (
     enter,
     environment_of,
 )
+from actors.core.python.variables import BUILD_VARIANT
 from actors.core.supervisor.launch import Isolation, Packages, Python, Volume
 from actors.core.supervisor.log_record import PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import SUPERVISOR_SCHEMA
@@ -47,6 +48,7 @@ class _Installation:
     first: str  # the attempt whose files the installer reads
     waiting: dict[str, tuple[Waiting, _Then, Step]]  # each step names its own attempt's files
     deadline: float
+    variant: str  # identifies the variables that its builds get
     why_killed: str = ""
     began: float = field(default_factory=time.monotonic)
 
@@ -140,7 +142,8 @@ class Installations:
         else:
             deadline = time.monotonic() + PYTHON_INSTALL_S
             waiters = {key: (waiting, then, step)}
-            self._running[step.path] = _Installation(helper, key, waiters, deadline)
+            variant = step.variables.get(BUILD_VARIANT, "")
+            self._running[step.path] = _Installation(helper, key, waiters, deadline, variant)
 
     def refuse(self, waiting: Waiting, error: Exception) -> None:
         """End an attempt whose environment can't be prepared."""
@@ -161,11 +164,12 @@ class Installations:
         is_abandoned = installation.first not in installation.waiting
 
         def proceed(waiting: Waiting, then: _Then, own: Step) -> None:
+            has_other_variables = own.variables.get(BUILD_VARIANT, "") != installation.variant
             if code == 0:
                 _log_outcome(installation, waiting, own)
                 self._proceed(waiting, then)
-            elif is_abandoned and not installation.why_killed:
-                self.run(waiting, own, then)  # the cancellation may have caused the failure
+            elif (is_abandoned or has_other_variables) and not installation.why_killed:
+                self.run(waiting, own, then)  # the first attempt may have caused the failure
             else:
                 last_line = installation.helper.last_output.rpartition("\n")[2]
                 why = last_line if code > 0 else f"the installation was killed by signal {-code}"

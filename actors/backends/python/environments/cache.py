@@ -2,13 +2,11 @@
 
 The cache consists of buckets, whose names end in a version. `archive` has the unpacked wheels,
 whose files uv links into environments, and `wheels` says where they came from. If an unpacked wheel
-is missing, uv downloads it again. `sdists` has each unpacked source in `src`, beside the wheels
-that were built from it, and `git` has the checkouts of repositories.
+is missing, uv downloads it again. `simple` and `flat-index` have the pages of indexes.
 """
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -22,6 +20,7 @@ CACHE: Final = "cache"
 LOCK: Final = ".lock"  # uv holds it while it runs
 _ARCHIVE: Final = "archive-v"
 _DOWNLOADS: Final = (_ARCHIVE, "wheels-v", LOCK)
+_INDEXES: Final = ("simple-v", "flat-index-v")
 
 
 def variant_of(cache: Path, build: str) -> Path:
@@ -32,7 +31,7 @@ def variant_of(cache: Path, build: str) -> Path:
     variant = cache / f"variant-{build}"
     variant.mkdir(parents=True, exist_ok=True)
     for bucket in cache.iterdir():
-        if bucket.name.startswith(_DOWNLOADS):
+        if bucket.name.startswith((*_DOWNLOADS, *_INDEXES)):
             with suppress(FileExistsError):
                 (variant / bucket.name).symlink_to(f"../{bucket.name}")
     return variant
@@ -44,26 +43,6 @@ def used_wheels(cache: Path) -> set[Path]:
     installed = {metadata.name for path in environments for metadata in metadata_folders(path)}
     unpacked = cache.glob(f"{_ARCHIVE}*/*/*.dist-info")
     return {metadata.parent for metadata in unpacked if metadata.name in installed}
-
-
-def source_folders(cache: Path, environment: Path) -> Iterator[Path]:
-    """Yield the sources from which packages of an environment were built."""
-    installed = metadata_folders(environment)
-    wheels = tuple(f"{metadata.stem.lower()}-" for metadata in installed)
-    for bucket in cache.glob("sdists-v*"):
-        for folder, inner, _ in os.walk(bucket):
-            if "src" in inner:
-                inner.clear()
-                built = (*Path(folder).glob("*.whl"), *Path(folder).glob("*/*.whl"))
-                if any(wheel.name.lower().startswith(wheels) for wheel in built):
-                    yield Path(folder, "src")
-    for metadata in installed:
-        with suppress(OSError, ValueError, KeyError):  # it isn't from Git
-            origin = json.loads((metadata / "direct_url.json").read_bytes())
-            for checkout in cache.glob(
-                f"git-v*/checkouts/*/{origin['vcs_info']['commit_id'][:7]}*"
-            ):
-                yield checkout / origin.get("subdirectory", "")
 
 
 def trim(cache: Path, *, keeps_builds: bool) -> None:

@@ -16,8 +16,8 @@ from actors.backends.python.environments.interpreters import (
     python_notices,
     python_version,
 )
-from actors.backends.python.environments.named_variables import named_in, recorded_names
 from actors.backends.python.environments.skipped import SETTLED, skipped_steps
+from actors.backends.python.environments.source_builds import suits
 from actors.backends.python.environments.versions import (
     changed_versions,
     installed_versions,
@@ -40,7 +40,7 @@ from actors.core.python.variables import (
     REQUIREMENTS,
     WITH_CLIENT,
 )
-from actors.core.supervisor.build_variables import build_variables, on_request, shapes_builds
+from actors.core.supervisor.build_variables import build_variables, shapes_builds
 from actors.model.notice import Notice
 
 THIN: Final = "environment"  # the folder of a command's thin environment, in its attempt's folder
@@ -172,30 +172,21 @@ def environment_of(needs: Needs, folder: Path, installation: str = "") -> Enviro
 
 
 def _with_job_variables(plain: Environment, needs: Needs) -> Environment:
-    """Add the variables that compilers read, and then those that the packages' build files name."""
-    project = needs.variables.get(PROJECT_ORIGIN, "")
-    offered = on_request(needs.variables, needs.secrets)
+    """Return the shared environment, unless its packages were built with other variables."""
     passed = build_variables(needs.variables, needs.inherited, needs.secrets)
-    local = projects_in(plain.variables.get(LOCAL_PROJECTS, "[]"))
-    named = named_in(Path(needs.cwd, each.path) for each in local if each.is_package)
-    passed |= {name: offered[name] for name in named & offered.keys()}
-    first = _for_project(_with_builds(plain, passed), project)
-    if not (named := (recorded_names(first.path) & offered.keys()) - first.variables.keys()):
-        return first
-    first.use()  # its record must last as long as the variant
-    return _for_project(_with_builds(plain, passed | {n: offered[n] for n in named}), project)
-
-
-def _with_builds(plain: Environment, passed: dict[str, str]) -> Environment:
-    """Return the environment whose packages are built with these variables."""
-    variables = passed | plain.variables
-    shaping = sorted(filter(shapes_builds, passed.keys() - plain.variables.keys()))
-    if not shaping:
-        return plain._replace(variables=variables)
-    variables[BUILD_VARIANT] = _digest([(name, passed[name]) for name in shaping])
-    variables[PREVIOUS_ENVIRONMENTS] = plain.path.name  # other builds, but the same versions
-    path = plain.path.with_name(_digest(plain.path.name, variables[BUILD_VARIANT]))
-    return plain._replace(path=path, variables=variables)
+    names = sorted(filter(shapes_builds, passed.keys() - plain.variables.keys()))
+    digest = _digest([(name, passed[name]) for name in names])
+    variant = " ".join((digest, *names)) if names else ""
+    variables = passed | plain.variables | {BUILD_VARIANT: variant}
+    project = needs.variables.get(PROJECT_ORIGIN, "")
+    shared = _for_project(plain._replace(variables=variables), project)
+    is_installed = (shared.path / READY).exists()
+    if is_installed and suits(shared.path, variant):
+        return shared
+    path = plain.path.with_name(_digest(plain.path.name, digest))
+    same_versions = {PREVIOUS_ENVIRONMENTS: plain.path.name}
+    own = _for_project(plain._replace(path=path, variables=variables | same_versions), project)
+    return own if is_installed or (own.path / READY).exists() else shared
 
 
 def _for_project(shared: Environment, project: str) -> Environment:

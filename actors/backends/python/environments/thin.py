@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.core.python.local_projects import BUILD_FILES, LocalProject, projects_in
-from actors.core.python.variables import LOCAL_PROJECTS, PROJECT_FOLDER
+from actors.core.python.variables import BUILD_RECORD, BUILD_VARIANT, LOCAL_PROJECTS, PROJECT_FOLDER
 from actors.folders.uv_program import find_uv
 
 _SCRIPT_BYTES: Final = 2**20
@@ -50,6 +50,7 @@ def main(thin: Path, cached: Path) -> None:
     packages = thin / cached_packages.relative_to(cached)
     packages.mkdir(parents=True, exist_ok=True)
     shutil.copyfile(cached / "pyvenv.cfg", thin / "pyvenv.cfg")
+    (thin / BUILD_RECORD).symlink_to(cached / BUILD_RECORD)
     if (cached / "lib64").is_symlink():
         (thin / "lib64").symlink_to("lib")
     _add_data(thin, cached)
@@ -124,14 +125,15 @@ def _script_in(program: Path) -> bytes:
 
 
 def _add_package(project: LocalProject, folder: Path, thin: Path, cached: Path) -> None:
-    """Install a project in place. It needs a new build only for a change of its metadata."""
+    """Install a project in place. It needs a new build only for other metadata or variables."""
     inputs = [(folder / name).read_bytes() for name in BUILD_FILES if (folder / name).is_file()]
     for file in (
         e for top in ("", "*/", "src/*/") for n in _VERSIONED for e in folder.glob(top + n)
     ):
         with suppress(OSError):
             inputs += _VERSION_LINE.findall(file.read_bytes())
-    name = hashlib.sha256(repr((project, sorted(inputs))).encode()).hexdigest()
+    variant = os.environ.get(BUILD_VARIANT, "")
+    name = hashlib.sha256(repr((project, sorted(inputs), variant)).encode()).hexdigest()
     kept = cached / "editables" / name
     try:
         files: dict[str, str] = json.loads(kept.read_bytes())

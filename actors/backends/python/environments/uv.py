@@ -37,8 +37,7 @@ _REMEDIES: Final = {
     r"--index-strategy": "to search all indexes, set UV_INDEX_STRATEGY=unsafe-best-match",
     r"Distribution not found at": "list the package by its name and version, or as a local folder",
     r"Failed to (download and )?build": (
-        f"{_OTHER_PYTHON} with wheels, or install the tools for building them on the node; a "
-        "variable that the build needs belongs in uv's `extra-build-variables`"
+        f"{_OTHER_PYTHON} with wheels, or install the tools for building them on the node"
     ),
 }
 
@@ -78,7 +77,7 @@ def configure_uv(environment: Path) -> None:
     if certificates := system_authorities():  # uv ignores the system's by default
         os.environ.setdefault("SSL_CERT_FILE", certificates)
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"  # a build may import from the job's folder
-    if build := os.environ.pop(BUILD_VARIANT, ""):
+    if build := os.environ.get(BUILD_VARIANT, "").partition(" ")[0]:
         with suppress(UvError):  # then the variant downloads its own wheels
             _create_buckets()
         os.environ["UV_CACHE_DIR"] = str(variant_of(Path(os.environ["UV_CACHE_DIR"]), build))
