@@ -78,7 +78,8 @@ def register(
         marked = keys.registration(name), encode(replace(before, project=project))
         return Txn((as_read(view, marked[0]),), (marked,), now_ms=now_ms)
     if is_foreign and not (is_finished(view, name, now_ms) or REPLACED_WORK in parent.ignore):
-        cause = f"{name} belongs to another project, {owner.shown}"
+        other = f"another project, {owner.shown}" if owner.has_project else f"the job {owner.name}"
+        cause = f"{name} belongs to {other}"
         remedy = f"choose another name, or delete that registration with `jobctl delete {name}`"
         raise Conflict(refusal_text(REPLACED_WORK, cause, remedy))
     source = keys.schedule(name) if wanted.cron else keys.trigger(name)
@@ -188,11 +189,17 @@ def _owned(view: View, name: str) -> Registration | None:
 def _project_after(owner: ProjectMark, own: ProjectMark) -> tuple[ProjectMark, bool]:
     """Return a registration's project once a job has replaced it, and whether that is another.
 
-    A job without a place or a named set leaves those as they are, as it does for a definition.
+    Work without a project is known by its name, and may get a project later.
     """
+    if not owner.has_project:
+        is_foreign = bool(owner.name) and owner.name != own.name
+        return own, is_foreign
+    if not own.has_project:
+        return own, True
     if owner.is_foreign_to(own.place and Claim(own.place), own.named_set):
         return own, True
-    return ProjectMark(own.place or owner.place, own.named_set or owner.named_set), False
+    place, named_set = own.place or owner.place, own.named_set or owner.named_set
+    return owner._replace(place=place, named_set=named_set), False
 
 
 def _as_seen(view: View, name: str) -> list[Check]:

@@ -36,10 +36,20 @@ class Project(NamedTuple):
 
 
 class ProjectMark(NamedTuple):
-    """The project to which something belongs. Both parts are empty for the work of a program."""
+    """The project to which something belongs.
+
+    `name` is that of the job or definition with which the work began. It counts only for work
+    without a project.
+    """
 
     place: Project | None = None
     named_set: str = ""
+    name: str = ""
+
+    @property
+    def has_project(self) -> bool:
+        """Whether it has a place or a named set."""
+        return bool(self.place or self.named_set)
 
     def is_foreign_to(self, claim: Claim | None, named_set: str) -> bool:
         """Compare two named sets by their names, and all other projects by their places."""
@@ -65,6 +75,7 @@ class Claim(NamedTuple):
     tree: Project | None = None
     adopts: bool = False
     former: Project | None = None  # the place from which the project has moved
+    is_for_scripts: bool = False  # it claims no definition, only what a script registers
 
     def covers(self, other: Project) -> bool:
         """Return whether a project is the request's own. A folder may have got its remote since."""

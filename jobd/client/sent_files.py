@@ -19,6 +19,7 @@ from jobd.client.durations import with_durations
 from jobd.client.flow import Flow, Work
 from jobd.client.json_value import json_fields, json_of
 from jobd.client.operation import Operation, Spec
+from jobd.client.script_project import is_script, program_folder, script_headers
 from jobd.client.spec_warnings import log_spec_warnings, mention_place
 from jobd.files.answers import Use
 from jobd.files.local_paths import has_local_paths
@@ -26,6 +27,7 @@ from jobd.files.spec_values import default_warnings, read_spec_values, with_whol
 
 T = TypeVar("T")
 _HERE: Final = Path()
+_OF_PATHS: Final = (b"file", b"wasm", b"project", b"build", b"workspace", b"module")
 
 
 def with_spec(
@@ -90,6 +92,19 @@ def with_origin(operation: Operation[T], values: Any, start: Path = Path()) -> F
     return operation.with_headers(origin_headers(origin))
 
 
+def with_script_project(operation: Operation[T], specs: Sequence[Spec]) -> Flow[Operation[T]]:
+    """Return a submission that names the project of its scripts: their file's or this program's."""
+    folders = [
+        Path(spec).parent if isinstance(spec, os.PathLike) else program_folder()
+        for spec in specs
+        if is_script(_values(spec, words=(b"js", b"javascript")))
+    ]
+    if not folders:
+        return operation
+    headers = yield Work(lambda _: script_headers(folders))
+    return operation.with_headers(headers)
+
+
 def lost_warnings(pipeline: Spec) -> list[SpecWarning]:
     """Return the warnings that a node can't give, because `with_spec` fills in the defaults."""
     if not has_local_paths(_values(pipeline)):
@@ -131,17 +146,12 @@ def _document(spec: Spec) -> bytes:
     return spec if isinstance(spec, bytes) else spec.encode()
 
 
-def _values(spec: Spec) -> Any:
+def _values(spec: Spec, words: Sequence[bytes] = _OF_PATHS) -> Any:
+    """Return a spec's values, or None for a short text that has none of these words."""
     if isinstance(spec, Mapping):
         return with_whole_jobs(dict(spec))
     text = _document(spec)
-    if (
-        any(
-            word in text
-            for word in (b"file", b"wasm", b"project", b"build", b"workspace", b"module")
-        )
-        or len(text) > SPEC_BYTES // 2
-    ):
+    if any(word in text for word in words) or len(text) > SPEC_BYTES // 2:
         with suppress(InvalidSpec, TooLarge):  # the node reports the problem with its line
             return read_spec_values(text)
     return None

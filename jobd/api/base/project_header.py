@@ -1,4 +1,4 @@
-"""The header with which jobctl names the project of a definition or a script."""
+"""The header with which a client names the project of a definition or a script."""
 
 from __future__ import annotations
 
@@ -14,6 +14,8 @@ PROJECT_HEADER: Final = "JobD-Project"
 def project_headers(claim: Claim) -> dict[str, str]:
     """Return the headers that state a claim, unless its paths are too long."""
     values = claim.project._asdict() | {"adopt": "true" if claim.adopts else ""}
+    if claim.is_for_scripts:
+        values["for"] = "scripts"
     for key, other in (("tree", claim.tree), ("former", claim.former)):
         if other:
             values |= {key: other.folder, f"{key}_repository": other.repository}
@@ -31,4 +33,5 @@ def read_claim(text: str) -> Claim | None:
         Project(values[key], values.get(f"{key}_repository", "")) if key in values else None
         for key in ("tree", "former")
     )
-    return Claim(project, tree, adopts=values.get("adopt") == "true", former=former)
+    adopts, is_for_scripts = values.get("adopt") == "true", values.get("for") == "scripts"
+    return Claim(project, tree, adopts, former, is_for_scripts)

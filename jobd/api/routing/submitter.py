@@ -16,6 +16,7 @@ from urllib.parse import parse_qsl
 from msgspec.structs import replace
 
 from actors.core.cluster.node_names import id_of
+from actors.core.define.job_project import project_of_job
 from actors.core.define.request import DefineRequest
 from actors.core.job import job_span, within
 from actors.core.job.apps.isolated_children import as_isolated_child
@@ -30,7 +31,7 @@ from actors.model.cause import Cause
 from actors.model.ids import is_id
 from actors.model.mark import APPLIED_HEADER, given_name
 from actors.model.origin import Origin
-from actors.model.project import Claim, ProjectMark
+from actors.model.project import NO_PROJECT, Claim, ProjectMark
 from actors.model.saved_place import Saver
 from actors.model.spec import JobSpec
 from actors.runtime.messages.trace import CURRENT
@@ -101,18 +102,22 @@ def origin_in(call: Call[Any, Any]) -> Origin | None:
 
 def claim_in(call: Call[Any, Any]) -> Claim | None:
     """Return the project from which a request saves a definition."""
-    return read_claim(call.headers.get(PROJECT_HEADER, ""))
+    claim = read_claim(call.headers.get(PROJECT_HEADER, ""))
+    return None if claim is None or claim.is_for_scripts else claim
 
 
 def with_project(call: Call[Any, Any], spec: JobSpec) -> JobSpec:
-    """Return the spec of a script that runs once with its request's project."""
-    claim = claim_in(call)
-    if claim is None or spec.type != JS.name or spec.trigger.defines:
+    """Return the spec of a script that runs once with the project of its request or its parent."""
+    if spec.type != JS.name or spec.trigger.defines:
         return spec
+    claim, parent = read_claim(call.headers.get(PROJECT_HEADER, "")), calling_job(call)
     named_set = given_name(dict(parse_qsl(call.headers.get(APPLIED_HEADER, ""))).get("set", ""))
-    if calling_job(call) and not (named_set or claim.project.repository):
-        return spec  # each job has another folder, so the script has the project of that job
-    return replace(spec, project_mark=ProjectMark(claim.project, named_set))
+    # Each job has another folder, so only a repository or a set makes another project.
+    if claim and (not parent or named_set or claim.project.repository):
+        return replace(spec, project_mark=ProjectMark(claim.project, named_set))
+    if parent and (inherited := project_of_job(call.gateway.view, parent)) != NO_PROJECT:
+        return replace(spec, project_mark=inherited)  # the child may outlast its parent
+    return spec
 
 
 def saver_of(call: Call[Any, Any]) -> Saver:

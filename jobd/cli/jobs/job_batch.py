@@ -24,6 +24,7 @@ from jobd.cli.specs.documents import Document, check, file_option, read_document
 from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
+from jobd.client.script_project import is_script, script_headers
 
 
 @click.command()
@@ -61,7 +62,11 @@ def batch(
         session.client.origin_headers = {}
     inputs = tuple(read_argument(each).decode() for each in inputs)  # stdin can be read only once
     jobs = [job | input_key(inputs, job) for job in jobs]
-    reply = session.client.call(Ops.submit_batch(body={"jobs": jobs}).with_key(idempotency_key))
+    asked = Ops.submit_batch(body={"jobs": jobs}).with_key(idempotency_key)
+    scripts = [each.file for each, job in zip(documents, jobs, strict=True) if is_script(job)]
+    if scripts:
+        asked = asked.with_headers(script_headers(Path(file).parent for file in scripts))
+    reply = session.client.call(asked)
     _report(form, reply["items"], [document.place for document in documents])
     if wait or follow:
         stay_with_all(session, reply["items"], follow=follow)
@@ -79,6 +84,8 @@ def submit_sweep(
     sweeps: Sequence[str],
     key: str | None,
     form: str,
+    *,
+    headers: dict[str, str],
 ) -> list[dict[str, Any]]:
     """Send a spec's files once, and return a new job for each combination. Raises Failure."""
     from jobd.cli.specs.sweep import check_placeholders, expand, read_grid
@@ -92,7 +99,8 @@ def submit_sweep(
         check_placeholders(spec, grid)
         settled = settle(session, spec, Path.cwd())
     jobs = expand(settled, grid, key)
-    items = session.client.call(Ops.submit_batch(body={"jobs": jobs}).with_key(key))["items"]
+    asked = Ops.submit_batch(body={"jobs": jobs}).with_key(key).with_headers(headers)
+    items = session.client.call(asked)["items"]
     places = [" ".join(f"{name}={job['labels'][f'sweep.{name}']}" for name in grid) for job in jobs]
     by_id = {item.get("id"): place for item, place in zip(items, places, strict=True)}
     _report(form, items, places, ("VALUES", lambda item: by_id[item["id"]]))

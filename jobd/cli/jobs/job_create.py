@@ -55,6 +55,7 @@ from jobd.cli.specs.spec_command import ARGV, TYPED
 from jobd.cli.specs.working_directory import settle, settle_document, warn_of_local_volumes
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
+from jobd.client.script_project import is_script, script_headers
 from jobd.notices import report
 
 _RUN_EXAMPLES: Final = {
@@ -222,11 +223,10 @@ def _project(
     if not file and options["type_"] == "js":
         script = options["module"] or next(iter(typed.command), "")
         file = script if Path(script).is_file() else ""
-    values: object = _values(typed.spec) if file else None  # the node refuses any other value
-    is_script = isinstance(values, dict) and values.get("type") in ("js", "javascript")
-    if noun == "job" and not is_script:
-        return {}
-    from actors.model.project import Claim  # other jobs need none of these
+    if noun == "job":
+        is_local_script = file and is_script(_values(typed.spec))  # unlike a stored module
+        return script_headers([Path(file).parent]) if is_local_script else {}
+    from actors.model.project import Claim  # a job that runs once needs none of these
     from jobd.api.base.project_header import project_headers
     from jobd.files.project_identity import project_of
 
@@ -295,7 +295,9 @@ def _start_sweep(
 
     _check_sweep(typed, request.file, options["workspace"])
     spec = refreshing(typed.spec) if request.no_cache else typed.spec
-    jobs = submit_sweep(session, spec, request.sweeps, request.idempotency_key, request.form)
+    project = _project(request, typed, options, "job")
+    key = request.idempotency_key
+    jobs = submit_sweep(session, spec, request.sweeps, key, request.form, headers=project)
     _warn_of_missing_files(typed)
     if request.wait:
         if options["get"]:

@@ -124,9 +124,9 @@ def test_an_unmarked_one_goes_to_the_first_project_even_if_nothing_changes() -> 
     assert given.state.get(keys.schedule("r")) == schedule_before
     assert given.register(job=script(given, "blog", "1"), **CRON) is None
     assert given.register(job=script(given, "shop", "1"), **CRON) is None
-    given.commit(given.register("a program's code", **CRON))
-    with pytest.raises(Conflict, match="r belongs to another project, /blog;"):
-        given.register(job=script(given, "shop", "2"), **CRON)
+    for job in (script(given, "shop", "2"), given.accept(type="js", backend={"code": "3"})):
+        with pytest.raises(Conflict, match="r belongs to another project, /blog;"):
+            given.register(job=job, **CRON)
 
 
 def test_a_child_and_a_registered_function_have_the_project_of_their_script() -> None:
@@ -136,17 +136,17 @@ def test_a_child_and_a_registered_function_have_the_project_of_their_script() ->
     other = RegistrationSpec(shop, "tick", **CRON)
     given.commit(register(given.state, "other", other, principal="t1", now_ms=given.now))
     child = job_after(given, Cause("job", shop), "3")
-    for cause in (Cause("job", child), Cause("schedule", "other@1")):
-        with pytest.raises(Conflict, match="another project"):
-            given.register(job=job_after(given, cause, "4"), **CRON)
     gone = make_id(2, next(IDS))
     for cause in (
-        Cause("schedule", "r@1"),
-        Cause("hook", "1-0", via=(keys.hook("other"),)),
+        Cause("job", child),
+        Cause("schedule", "other@1"),
+        Cause("hook", "1-0", via=(keys.hook("r"),)),
         Cause("job", gone),
         Cause("run", gone),
     ):
-        assert given.register(job=job_after(given, cause, "4"), **CRON)
+        with pytest.raises(Conflict, match="another project"):
+            given.register(job=job_after(given, cause, "4"), **CRON)
+    assert given.register(job=job_after(given, Cause("schedule", "r@1"), "4"), **CRON)
 
 
 def test_any_project_may_replace_one_that_has_finished() -> None:

@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
+import sys
 from itertools import count
 from pathlib import Path
 
 import pytest
 
 from actors.model.codec import SCHEMA
+from jobd.client import Client
 from tests.unit.rules.work import set_level, settle
 
 EDITS = count()
 SPEC = "name: setup\ntype: js\nmodule: index.js\n"
+
+
+def edited(**keys):
+    code = f"export function tidy() {{ return {next(EDITS)} }}"
+    return {"name": "setup", "type": "js", "code": code, **keys}
 
 
 class Desk:
@@ -39,6 +47,9 @@ class Desk:
         Path(folder, "job.yaml").write_text(spec)
         self.jobctl(*command, "-f", f"{folder}/job.yaml", code=0)
         return self.newest()
+
+    def post(self, name, **keys):
+        return self.served.api("POST", "/jobs", edited(name=name, **keys)).json["id"]
 
     def register(self, job):
         body = {"job": job, "function": "tidy", "cron": "0 3 * * *"}
@@ -151,5 +162,63 @@ def test_a_job_that_runs_jobctl_is_no_new_project_each_time(desk, monkeypatch):
     assert desk.may_register(desk.run("work-1/index.js"))
     assert desk.may_register(desk.run("work-2/index.js"))
     clone("blog", "https://example.org/team/blog")
-    assert desk.may_register(desk.send("blog", "apply"))
+    assert not desk.may_register(blog := desk.send("blog", "apply"))
+    desk.served.api("DELETE", "/registrations/tidy")
+    assert desk.may_register(blog)
     assert not desk.may_register(desk.send("work-3", "apply", "--set", "shop"))
+
+
+def test_a_sweep_and_a_batch_have_their_project(desk):
+    assert desk.may_register(desk.run("blog/index.js"))
+    for folder in ("shop", "blog"):
+        is_own = folder == "blog"
+        sweep = ("--sweep", "n=1,2", "-e", "N={n}")
+        assert desk.may_register(desk.run(f"{folder}/index.js", *sweep)) == is_own
+        assert desk.may_register(desk.send(folder, "job", "batch")) == is_own
+
+
+def test_a_python_program_has_its_project(desk, served, monkeypatch):
+    assert desk.may_register(desk.run("blog/index.js"))
+    with Client(served.url, token=served.token) as client:
+        for folder in ("shop", "blog"):
+            Path(folder).mkdir(exist_ok=True)
+            (file := Path(folder, "job.yaml")).write_text(json.dumps(edited()))
+            jobs = [client.submit(file)]
+            with monkeypatch.context() as patch:
+                patch.setattr(sys.modules["__main__"], "__file__", f"{folder}/main.py")
+                jobs += [client.submit(edited()), client.submit(json.dumps(edited()))]
+                jobs += client.submit_many([edited()])
+                patch.delattr(sys.modules["__main__"], "__file__")  # as in a notebook
+                patch.chdir(folder)
+                jobs.append(client.submit(edited()))
+            assert [desk.may_register(job.id) for job in jobs] == [folder == "blog"] * 5
+
+
+def test_a_request_without_a_project_is_known_by_its_name(desk):
+    assert desk.may_register(desk.post("blog"))
+    assert desk.may_register(desk.post("blog"))
+    refusal = desk.register(desk.post("shop"))
+    assert refusal.status == 409 and "tidy belongs to the job blog;" in refusal.json["detail"]
+    assert not desk.may_register(desk.run("blog/index.js"))
+    assert desk.may_register(desk.run("blog/index.js", "--name", "blog"))
+    assert not desk.may_register(desk.post("blog"))
+    assert desk.may_register(desk.post("shop", ignore=["replaced_work"]))
+    assert desk.may_register(desk.post("shop"))
+
+
+def test_a_definition_without_a_project_is_known_by_its_name(desk):
+    for name, is_own in (("blog", True), ("shop", False), ("blog", True)):
+        spec = edited(name=name, trigger={"cron": "0 1 * * *"})
+        assert desk.served.api("PUT", f"/schedules/{name}", spec).status < 300
+        desk.jobctl("schedule", "trigger", name, code=0)
+        assert desk.may_register(desk.newest()) == is_own
+
+
+def test_a_child_keeps_its_project_when_its_parent_is_gone(desk, served):
+    parent = desk.run("blog/index.js")
+    assert desk.may_register(parent)
+    child = served.api("POST", "/jobs", edited(), headers={"JobD-Job": parent}).json["id"]
+    desk.jobctl("job", "cancel", parent, code=0)
+    served.node.clock.time_ms += 60_000  # a deletion waits until the id can't be used again
+    assert served.api("DELETE", f"/jobs/{parent}").status == 204
+    assert desk.may_register(child)
