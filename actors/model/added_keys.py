@@ -36,6 +36,7 @@ REPLACED_WORK: Final = "replaced_work"
 SCRIPT_FAILURES: Final = {
     "ignored_locale": "toLocale",
     "undecoded_response": "http",
+    "records_removed": "streams",
     REPLACED_WORK: "register",
     NODE_BRANCH: "process",
 }

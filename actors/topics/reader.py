@@ -52,7 +52,8 @@ class FindTime(_Read, frozen=True):
 
     def answer(self, log: TopicLog) -> object:
         """Search the index of times."""
-        return Located(log.offset_at(self.partition, self.timestamp_ms, self.end))
+        offset = log.offset_at(self.partition, self.timestamp_ms, self.end)
+        return Located(offset, log.removed_ms(self.partition))
 
 
 class Count(_Read, frozen=True):

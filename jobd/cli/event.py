@@ -25,6 +25,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.lost_data import is_from_oldest, lost_events
+from jobd.client.operation import Operation
 from jobd.client.short_ids import SUBJECT_NOUNS, full_subject
 
 _EVENTS: Final[tuple[Column, ...]] = (
@@ -108,10 +109,8 @@ def list_events(
     """List events, oldest first."""
     subject = session.client.run(full_subject(subject))
     asked: dict[str, Any] = {"types": types, "subject": subject, "filter": filters}
-    body = read_list(
-        session.client, Ops.list_events(**asked, after=after, limit=limit), form, cursor="after"
-    )
-    print_events(form, body, from_oldest=is_from_oldest(after))
+    listed = Ops.list_events(**asked, limit=limit)
+    print_events(session.client, form, listed, after, from_oldest=is_from_oldest(after))
 
 
 @event.command()
@@ -158,11 +157,24 @@ def _data(event: dict[str, Any]) -> str:
     return value_text(data)
 
 
-def print_events(form: str, body: dict[str, Any], *, from_oldest: bool = False) -> None:
-    """Print a page of events. Then fail if it has a gap, unless it begins with the oldest."""
+def print_events(
+    client: Client,
+    form: str,
+    listed: Operation[Any],
+    after: str | None,
+    *,
+    from_oldest: bool = False,
+) -> None:
+    """Print a list of events. Then fail if it lacks any, except for the oldest if `from_oldest`."""
+    body = read_list(client, listed.with_query(after=after), form, cursor="after")
+    if body["gap"] and "partial" not in body:
+        from jobd.client.event_pages import confirmed_gap
+
+        first = next(((event["type"], event["id"]) for event in body["items"]), None)
+        body["gap"] = client.run(confirmed_gap(listed, after, first))
     print_items(form, body, kind="event", columns=_EVENTS, layout=_LAYOUT)
     if body["gap"]:
-        if not from_oldest:
+        if body.get("partial") or not from_oldest:
             raise lost_events()
         note("jobctl: older events are no longer kept")
 

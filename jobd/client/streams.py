@@ -14,6 +14,7 @@ from jobd.api.base.message import ApiReply
 from jobd.api.views.topic_views import (
     END,
     FROM,
+    GAP,
     NEXT,
     START,
     Placed,
@@ -82,8 +83,8 @@ def fetch_records(
     def decoded(reply: ApiReply) -> Records:
         after, start, end = (int(reply.headers[name]) for name in (NEXT, START, END))
         read = Records(batch.decode(reply.body, int(reply.headers[FROM])), after, start, end)
-        if offset is not None and offset < start:
-            raise lost_records(partition, offset, start, rest=read)
+        if GAP in reply.headers or (offset is not None and offset < start):
+            raise lost_records(partition, offset or 0, start, rest=read)
         return read
 
     fetch = Ops.fetch_batches(
@@ -173,7 +174,7 @@ class Streams(Section[C]):
         """Read a partition from its start, an offset, or `since` a timestamp or duration (`10m`).
 
         Keys and values are bytes. If there are no records yet, the call waits for up to `wait_s`.
-        Raises Incomplete, with the rest as its `result`, if retention has removed that offset.
+        Raises Incomplete, with the rest as its `result`, if retention has removed requested ones.
         """
         return fetch_records(
             topic, partition, offset, since=since, wait_s=wait_s, max_bytes=max_bytes

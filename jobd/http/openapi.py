@@ -70,6 +70,7 @@ _HEADERS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
     "WWW-Authenticate": ("The authentication scheme to use", {"type": "string"}),
     "X-JobD-End-Offset": ("The offset that the partition's next record will get", _COUNT),
     "X-JobD-From-Offset": ("The offset at which this read starts; ignore earlier records", _COUNT),
+    "X-JobD-Gap": ("Present if retention has removed requested records", {"type": "boolean"}),
     "X-JobD-Next-Offset": ("The offset at which to start the next read", _COUNT),
     "X-JobD-Revision": ("The revision of the state that the response reflects", _COUNT),
     "X-JobD-Stale": ("Milliseconds since this node lost contact with a quorum", _COUNT),

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from actors.core.topic.port import LogState
 
@@ -51,11 +52,15 @@ class Compacted(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Copy(msgspec.Struct, frozen=True, array_like=True):
-    """A partition's log. Its segments are in the order of their offsets, and none is empty."""
+    """A partition's log. Its segments are in the order of their offsets, and none is empty.
+
+    `removed_ms` is the newest timestamp below the start, if this copy has removed those records.
+    """
 
     state: LogState = LogState()
     segments: tuple[Segment, ...] = ()
     compacted: Compacted = Compacted()
+    removed_ms: int | None = None
 
 
 NO_COPY: Final = Copy()
@@ -98,7 +103,7 @@ def applied(copy: Copy, change: Change) -> tuple[Copy | None, list[Segment]]:
         expired += 1
     kept = {segment.number for segment in new.segments}
     replaced = [each for each in old[change.first : change.stop] if each.number not in kept]
-    return Copy(new.state, segments[expired:], new.compacted), [*replaced, *segments[:expired]]
+    return replace(new, segments=segments[expired:]), [*replaced, *segments[:expired]]
 
 
 def snapshot(copies: dict[str, Copy], next_number: int) -> Commit:

@@ -24,6 +24,7 @@ class CopyReader:
         self._partition = partition
         self._segments = copy.segments
         self._start, self._end = copy.state.start, copy.state.end
+        self._removed_ms = copy.removed_ms
 
     def read(self, offset: int, end: int, max_bytes: int) -> Slice:
         """Return batches. Those before a damaged one are returned, and the next read fails."""
@@ -76,6 +77,18 @@ class CopyReader:
                         if record.timestamp_ms >= timestamp_ms:
                             return min(record.offset, end)
         return end
+
+    def newest_below(self, offset: int) -> int | None:
+        """Return the newest timestamp below an offset, or None if the copy hasn't got that far."""
+        if offset > self._end:
+            return None
+        times_ms = [] if self._removed_ms is None else [self._removed_ms]
+        for segment in self._between(self._start, offset):
+            if segment.end <= offset:
+                times_ms.append(segment.max_timestamp_ms)
+            elif first_kept := (reader := self._reader(segment)).find(offset):
+                times_ms.append(reader.entry(first_kept - 1).newest_ms)
+        return max(times_ms, default=None)
 
     def backlog(self, offset: int, end: int) -> Backlog:
         """Count the records of a range."""

@@ -73,7 +73,8 @@ class Rewrite:
                 copy, first = self.copy, self.place()
                 if first is not None:
                     self.left = self.left[count:]
-                    put = Copy(copy.state, (new,) if new.batches else (), compacted(copy))
+                    segments = (new,) if new.batches else ()
+                    put = replace(copy, segments=segments, compacted=compacted(copy))
                     draft.change(Change(self.partition, put, first, first + count))
         except (Corrupt, ReadOnly):
             self._store.discard(names)

@@ -114,7 +114,10 @@ class TopicFiles:
             for piece in pieces:
                 draft.write(piece)
         compacted = copy.compacted if cut >= copy.compacted.end else Compacted()
-        return Change(partition, Copy(state, tuple(put), compacted), first, len(old))
+        removed_ms = copy.removed_ms
+        if state.start > copy.state.start:
+            removed_ms = CopyReader(draft.files, partition, copy).newest_below(state.start)
+        return Change(partition, Copy(state, tuple(put), compacted, removed_ms), first, len(old))
 
     def _takes_more(self, segment: Segment, start: int, now_ms: int) -> bool:
         """A segment with expired records takes no new ones, so that it can be deleted soon."""
@@ -156,6 +159,10 @@ class TopicFiles:
         """Return the offset of the first record with this timestamp or a later one, else `end`."""
         with self._reader(partition) as reader:
             return reader.offset_at(timestamp_ms, end)
+
+    def removed_ms(self, partition: str) -> int | None:
+        """Return the newest timestamp among the removed records, if this copy knows it."""
+        return self._copy(partition).removed_ms
 
     def backlog(self, partition: str, offset: int, end: int) -> Backlog:
         """Count the records from `offset` up to `end`."""

@@ -115,7 +115,8 @@ class EventPage(NamedTuple):
     """The events after a position. With `gap`, the events up to `floor` have been dropped.
 
     The page has every later event up to the position `upto`. It is full at the requested limit or
-    at EVENT_PAGE_BYTES, and there may then be `more` events after `upto`.
+    at EVENT_PAGE_BYTES, and there may then be `more` events after `upto`. The gap of a `partial`
+    page is not just the expiry of the oldest events.
     """
 
     events: tuple[Event, ...]
@@ -123,6 +124,7 @@ class EventPage(NamedTuple):
     upto: tuple[int, int] = (0, 0)
     floor: tuple[int, int] = (0, 0)
     more: bool = False
+    partial: bool = False
 
 
 class EventLog(Protocol):

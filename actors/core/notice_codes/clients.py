@@ -73,7 +73,10 @@ CODES: Final[dict[str, str]] = {
     "other_secret_key": (
         "A Django task runs with another `SECRET_KEY` than the site that enqueued it."
     ),
-    "records_removed": ("A stream's retention removed records before your group had read them."),
+    "records_removed": (
+        "A stream's retention removed records before your group or your script had read them. "
+        "`jobd.streams.read` then throws, unless the job ignores this code."
+    ),
     "redirected_terminal": (
         "You redirected the output of a command that has a terminal in its job."
     ),

@@ -100,6 +100,9 @@ class TopicLog(Protocol):
     def offset_at(self, partition: str, timestamp_ms: int, end: int) -> int:
         """Return the offset of the first record with this timestamp or a later one, else `end`."""
 
+    def removed_ms(self, partition: str) -> int | None:
+        """Return the newest timestamp among the removed records, if this copy has removed them."""
+
     def backlog(self, partition: str, offset: int, end: int) -> Backlog:
         """Count the records from `offset` up to `end`."""
 

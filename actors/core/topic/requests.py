@@ -122,9 +122,13 @@ class OffsetAt(msgspec.Struct, frozen=True):
 
 
 class Located(msgspec.Struct, frozen=True):
-    """The offset of the record; the partition's end when there is none."""
+    """The offset of the record; the partition's end when there is none.
+
+    `removed_ms` is the newest timestamp below the partition's start, if the owner knows it.
+    """
 
     offset: int
+    removed_ms: int | None = None
 
 
 Request = Produce | Fetch | Describe | OffsetAt

@@ -10,11 +10,13 @@ from typing import Any, Final
 from actors import addresses, limits
 from actors.core.cluster.peers import Peers
 from actors.core.store.txn import Txn
+from actors.core.topic.period import has_lost_since
 from actors.core.topic.requests import (
     Describe,
     Described,
     Fetch,
     Fetched,
+    Located,
     OffsetAt,
     Produce,
     Produced,
@@ -136,6 +138,16 @@ class Topics:
         """Return the offset of the first record of this time or later, else the end."""
         offset: int = (await self.ask(OffsetAt(partition, timestamp_ms))).offset
         return offset
+
+    async def period_start(
+        self, topic: Topic, number: int, since_ms: int, now_ms: int
+    ) -> tuple[int, bool]:
+        """Return a period's first kept offset, and whether retention has removed any of its own."""
+        partition = topic.partition_id(number)
+        first: Located = await self.ask(OffsetAt(partition, since_ms))
+        start = (await self.fetch(partition, first.offset, max_bytes=1)).start
+        has_lost = has_lost_since(topic, since_ms, first, start=start, now_ms=now_ms)
+        return first.offset, has_lost or first.offset < start
 
     async def describe(self, requests: Sequence[Describe]) -> list[Described | None]:
         """Return how partitions are; None for one that has not answered in TOPIC_DESCRIBE_S."""

@@ -134,7 +134,7 @@ async def events_of(
         newest_dropped = await gateway.past.events((page.floor[0] - 1, LAST_K), 1, (), None)
         past = await gateway.past.events(after, limit, types, subject)
     except Unavailable:
-        return page
+        return page._replace(partial=True)
     gap, has_caught_up = past.oldest > after[0] + 1, bool(newest_dropped.events)
     if not past.events:
         return page._replace(gap=gap or not has_caught_up)
@@ -144,5 +144,5 @@ async def events_of(
     rest = await gateway.reads.events(
         (last.revision, last.k), limit - len(past.events), types, subject
     )
-    gap = gap or (rest.gap and not has_caught_up)
-    return rest._replace(events=(*past.events, *rest.events), gap=gap)
+    has_hole = rest.gap and not has_caught_up
+    return rest._replace(events=(*past.events, *rest.events), gap=gap or has_hole, partial=has_hole)

@@ -37,7 +37,16 @@ from jobd.api.routing.query import (
 )
 from jobd.api.routing.route import decode_body
 from jobd.api.routing.submitter import submitter_of
-from jobd.api.views.topic_views import END, FROM, NEXT, START, Placed, PlacedBatch, PlacedRecords
+from jobd.api.views.topic_views import (
+    END,
+    FROM,
+    GAP,
+    NEXT,
+    START,
+    Placed,
+    PlacedBatch,
+    PlacedRecords,
+)
 
 T = TypeVar("T")
 
@@ -93,12 +102,14 @@ class RecordPage(msgspec.Struct, frozen=True):
 
     The next page starts at `next_offset`, and you have read everything when that equals `end`.
     `start` and `end` are the partition's offsets. Some offsets between them may have no record.
+    `gap` is true if retention has removed records from the `offset` or the time that you asked for.
     """
 
     items: list[RecordView]
     next_offset: int
     start: int
     end: int
+    gap: bool = False
 
 
 def topic_of(call: Call[Any, Any], topic_id: str | None = None) -> Topic:
@@ -223,11 +234,11 @@ async def list_records(call: Call[RecordQuery, None]) -> Reply:
     if not (text.isascii() and text.isdecimal() and len(text) < 10):
         raise InvalidInput(f"a partition must be a number, 0 or greater, not {text[:40]!r}")
     number = int(text)
-    offset, fetched = await _fetch(call, topic_of(call), number, limits.TOPIC_BATCH_BYTES)
+    offset, fetched, gap = await _fetch(call, topic_of(call), number, limits.TOPIC_BATCH_BYTES)
 
     def shown(page: Page) -> RecordPage:
         items = [view_of(number, record) for record in page.records]
-        return RecordPage(items, page.next, fetched.start, fetched.end)
+        return RecordPage(items, page.next, fetched.start, fetched.end, gap)
 
     return Reply(await read_page(fetched, offset, call.query.limit, shown))
 
@@ -265,7 +276,7 @@ async def produce_batch(call: Call[BatchQuery, bytes]) -> Reply:
     "Read binary record batches",
     returns=bytes,
     produces=BYTES,
-    headers=(FROM, NEXT, START, END),
+    headers=(FROM, NEXT, START, END, GAP),
     errors=("corrupt",),
 )
 async def fetch_batches(call: Call[FetchQuery, None]) -> Reply:
@@ -273,31 +284,36 @@ async def fetch_batches(call: Call[FetchQuery, None]) -> Reply:
 
     The response contains up to `max_bytes`, but at least one batch if any record is available. The
     first batch may include records before the requested offset. The headers give the start of this
-    read, the start of the next read, and the partition's start and end offsets.
+    read, the start of the next read, and the partition's start and end offsets. Another
+    header is present if retention has removed records that you asked for.
     """
     query = call.query
-    offset, fetched = await _fetch(
+    offset, fetched, gap = await _fetch(
         call, topic_of(call, query.topic_id), query.partition, query.max_bytes
     )
     offsets = {FROM: offset, NEXT: fetched.next, START: fetched.start, END: fetched.end}
-    return Reply(fetched.batches, headers={name: str(at) for name, at in offsets.items()})
+    headers = {name: str(at) for name, at in offsets.items()}
+    return Reply(fetched.batches, headers=headers | ({GAP: "true"} if gap else {}))
 
 
 async def _fetch(
     call: Call[Any, None], topic: Topic, number: int, max_bytes: int
-) -> tuple[int, Fetched]:
-    """Return the offset at which the read begins, and what is there."""
+) -> tuple[int, Fetched, bool]:
+    """Return the offset at which the read begins, what is there, and whether it lacks records."""
     query: FromQuery = call.query
     check_partition(topic, number)
     topics, partition = call.gateway.topics, topic.partition_id(number)
     offset, wait_s = query.offset or 0, wait_seconds(query.wait or "0")
+    has_lost = False
     if query.since is not None:
         if query.offset is not None:
             raise InvalidInput("`offset` can't be combined with `since`")
         since_ms = moment_or_ago("since", query.since, call.clock())
-        offset = await topics.offset_at(partition, max(since_ms, 0))
+        offset, has_lost = await topics.period_start(topic, number, max(since_ms, 0), call.clock())
     fetched = await topics.fetch(partition, offset, max_bytes=max_bytes, wait_s=wait_s)
-    return max(offset, fetched.start), fetched
+    is_from_start = query.offset is None and query.since is None
+    has_lost = has_lost or (offset < fetched.start and not is_from_start)
+    return max(offset, fetched.start), fetched, has_lost
 
 
 async def read_page(fetched: Fetched, offset: int, limit: int, use: Callable[[Page], T]) -> T:

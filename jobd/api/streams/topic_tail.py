@@ -108,14 +108,15 @@ async def tail_topic(call: Call[TailQuery, None]) -> Stream:
     topic = topic_of(call, resumed[1] if resumed else None)
     numbers = sorted(set(query.partition)) or list(range(topic.partitions))
     check_partition(topic, numbers[-1])
-    since_ms = None
+    period_ms = None
     if query.since is not None:
-        since_ms = max(moment_or_ago("since", query.since, call.clock()), 0)
-    tail = _Tail(topics, topic, numbers, _wanted(query), since_ms)
+        now_ms = call.clock()
+        period_ms = max(moment_or_ago("since", query.since, now_ms), 0), now_ms
+    tail = _Tail(topics, topic, numbers, _wanted(query), period_ms)
     topics.check_tail(len(numbers))
     if resumed:
         tail.resume(resumed[2].split(".")[1:])
-    elif since_ms is None:
+    elif period_ms is None:
         await tail.begin(query.last or 0)
     return Stream(tail.items())
 
@@ -144,12 +145,12 @@ class _Tail:
         topic: Topic,
         numbers: list[int],
         wanted: _Wanted,
-        since_ms: int | None,
+        period_ms: tuple[int, int] | None,
     ) -> None:
         self._topics = topics
         self._topic = topic
         self._wanted = wanted
-        self._since_ms = since_ms
+        self._period_ms = period_ms
         self._offsets: dict[int, int | None] = dict.fromkeys(numbers)
         self._ready: deque[int] = deque()
         self._news = asyncio.Event()
@@ -292,7 +293,7 @@ class _Tail:
         while True:
             try:
                 if (offset := self._offsets[number]) is None:
-                    offset = self._offsets[number] = await self._first_offset(partition)
+                    offset = self._offsets[number] = await self._first_offset(number)
                 fetch = self._topics.fetch(partition, offset, max_bytes=1, wait_s=_WAIT_S)
                 if (await fetch).end > offset:
                     return
@@ -301,8 +302,11 @@ class _Tail:
                     raise
                 await asyncio.sleep(_AGAIN_S)
 
-    async def _first_offset(self, partition: str) -> int:
-        if self._since_ms is not None:
-            return await self._topics.offset_at(partition, self._since_ms)
-        found: Described = await self._topics.ask(Describe(partition))
+    async def _first_offset(self, number: int) -> int:
+        if self._period_ms is not None:
+            offset, has_lost = await self._topics.period_start(
+                self._topic, number, *self._period_ms
+            )
+            return 0 if has_lost else offset  # a removed offset makes the first item a gap
+        found: Described = await self._topics.ask(Describe(self._topic.partition_id(number)))
         return found.end

@@ -102,12 +102,14 @@ async def list_events(call: Call[EventQuery, None]) -> Reply:
                 remedy="Use `types` and `subject` instead.",
             )
         newest = await _newest(call.gateway, after, query.tail, types, query.subject)
-        return Reply(EventPageView([_view(event) for event in newest], None, gap=False))
+        return Reply(
+            EventPageView([_view(event) for event in newest], None, gap=False, partial=False)
+        )
     page = await events_of(call.gateway, after, query.limit, types, query.subject)
     if where:
         page, more = await _filtered(call.gateway, page, query, where)
         shown = [_view(event) for event in page.events]
-        return Reply(EventPageView(shown, more, page.gap))
+        return Reply(EventPageView(shown, more, page.gap, page.partial))
     return Reply(_page(page))
 
 
@@ -144,20 +146,20 @@ async def _filtered(
     After FILTER_LOOKS pages it is what was found: a filter that matches nothing costs no more.
     """
     found: list[Event] = []
-    gap = page.gap
+    gap, partial = page.gap, page.partial
     for _ in range(FILTER_LOOKS):
         for event in page.events:
             if is_where(event.data, where):
                 found.append(event)
                 if len(found) == query.limit:
-                    return EventPage(tuple(found), gap), event.id
+                    return EventPage(tuple(found), gap, partial=partial), event.id
         if not page.more:
-            return EventPage(tuple(found), gap), None
+            return EventPage(tuple(found), gap, partial=partial), None
         last = page.events[-1]
         types = _split(query.types)
         page = await events_of(gateway, last.place, query.limit, types, query.subject)
-        gap = gap or page.gap
-    return EventPage(tuple(found), gap), last.id
+        gap, partial = gap or page.gap, partial or page.partial or page.gap
+    return EventPage(tuple(found), gap, partial=partial), last.id
 
 
 async def events_about(call: Call[JobEventQuery, None], subject: str, opening: str) -> Reply:
@@ -302,6 +304,7 @@ def _page(page: EventPage) -> EventPageView:
         [_view(event) for event in page.events],
         page.events[-1].id if page.more else None,
         page.gap,
+        page.gap and page.partial,
     )
 
 

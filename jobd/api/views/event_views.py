@@ -27,9 +27,14 @@ class EventView(msgspec.Struct, frozen=True):
 
 
 class EventPageView(Page[EventView], frozen=True):
-    """A page of events, oldest first. `gap` is true if some requested events are no longer kept."""
+    """A page of events, oldest first. `gap` is true if some requested events are no longer kept.
+
+    `partial` is true if more than the expired events may be missing, because the history is down or
+    behind. Nodes of 0.9.0 leave that field out.
+    """
 
     gap: bool
+    partial: bool | None = None
 
 
 class Emitted(msgspec.Struct, frozen=True):

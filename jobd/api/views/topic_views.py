@@ -13,6 +13,7 @@ FROM: Final = "X-JobD-From-Offset"
 NEXT: Final = "X-JobD-Next-Offset"
 START: Final = "X-JobD-Start-Offset"
 END: Final = "X-JobD-End-Offset"
+GAP: Final = "X-JobD-Gap"
 
 
 class Placed(msgspec.Struct, frozen=True, gc=False):

@@ -240,13 +240,7 @@ def events(
         query: dict[str, Any] = {"subject": f"job/{job_id}", "after": after or "0-0"}
         tail_events(session.client, form, query)
     else:
-        body = read_list(
-            session.client,
-            Ops.list_job_events(job_id, after=after, limit=limit),
-            form,
-            cursor="after",
-        )
-        print_events(form, body)
+        print_events(session.client, form, Ops.list_job_events(job_id, limit=limit), after)
 
 
 def _attempt_columns(session: Session) -> tuple[Column, ...]:

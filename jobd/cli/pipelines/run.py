@@ -187,15 +187,8 @@ def _drawn(body: dict[str, Any]) -> list[str]:
 @pass_session
 def events(session: Session, reference: str, after: str | None, limit: int, form: str) -> None:
     """List the events of a run and its steps."""
-    print_events(
-        form,
-        read_list(
-            session.client,
-            Ops.list_run_events(session.run_id(reference), after=after, limit=limit),
-            form,
-            cursor="after",
-        ),
-    )
+    listed = Ops.list_run_events(session.run_id(reference), limit=limit)
+    print_events(session.client, form, listed, after)
 
 
 def cancel(session: Session, targets: list[Target], *, reason: str) -> None:

@@ -447,8 +447,8 @@ def _pages(
     end = None
     while True:
         page = read_page(client, topic, number, query, limit)
-        if query["offset"] is not None and query["offset"] < page.start:
-            lose(number, query["offset"], page.start)
+        if page.gap or (query["offset"] is not None and query["offset"] < page.start):
+            lose(number, query["offset"] or 0, page.start)
         if page.items:
             yield page.items
         end = page.end if end is None else end

@@ -18,6 +18,7 @@ class Page(msgspec.Struct):
     next_offset: int
     start: int
     end: int
+    gap: bool = False
 
 
 def read_page(

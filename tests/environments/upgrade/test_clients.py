@@ -6,8 +6,10 @@ Each test runs the same program on both sides.
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -15,12 +17,13 @@ import yaml
 
 import jobd
 from actors.core.upgrade.skipping import PREVIOUS
+from actors.errors import Incomplete
 from jobd.api.base.exchange import VERSION_HEADER
 from jobd.client import Client
 from jobd.transport.http_connection import HttpConnection
 from tests.environments.upgrade.applied import SPECS, changes
 from tests.environments.upgrade.releases import checkout_of
-from tests.integration.node_process import NodeProcess
+from tests.integration.node_process import NodeProcess, until
 from tests.support.jobctl import InProcess, Jobctl
 from tests.unit.cli.applied_folder import EVENT, job
 
@@ -156,3 +159,36 @@ def test_only_a_node_without_the_header_is_asked_for_its_release(pair, monkeypat
     with Client() as client:
         stated = client.api("get_status").headers.get(VERSION_HEADER)
     assert stated == (None if pair.older == "node" else jobd.__version__)
+
+
+@pytest.mark.parametrize("has_history", [True, False])
+def test_an_older_nodes_gap_counts_only_if_events_are_lost(tmp_path, has_history):
+    pair = Pair(tmp_path, "node")
+    node, jobctl, spec = pair.node, pair.jobctl(tmp_path), {"type": "command", "cmd": "true"}
+    filler = {"type": "b", "data": {"text": "x" * 2_000}}
+    node.lower(EVENT_LOG_BYTES=32_000, EVENTS_RECENT_BYTES=1)
+    node.patch("from actors.store import image_writer; image_writer._PRUNE_EVERY_S = 0.2")
+    try:
+        node.start()
+        first = node.call("POST", "/events", {"type": "a"})["id"]
+        node.ended(old := node.submit(**spec))
+        oldest = min(node.data.glob("events/*.seg"))
+        until(lambda: node.call("POST", "/events", filler) and not oldest.exists())
+        node.stop()
+        node.lower(EVENT_LOG_BYTES=2**30)
+        if not has_history:
+            shutil.rmtree(node.data / "history")
+        node.start()
+        node.ended(new := node.submit(**spec))
+        assert node.call("GET", f"/jobs/{new}/events")["gap"]
+        assert not jobctl("job", "events", new, "-o", "json", code=0).err
+        code = 0 if has_history else 66
+        jobctl("job", "events", old, "-o", "json", code=code)
+        jobctl("event", "list", "--after", first, "--type", "none", "-o", "json", code=code)
+        with Client(node.url, token=node.token) as client:
+            assert next(client.job_events(new)).type == "jobd:job:submitted"
+            assert len(list(client.job_events(new))) > 1
+            with nullcontext() if has_history else pytest.raises(Incomplete):
+                assert not list(client.events("none", after=first, follow=False))
+    finally:
+        node.end()

@@ -375,6 +375,22 @@ def test_a_script_produces_and_reads(node: NodeProcess) -> None:
     assert output(node, code) == [{"partition": 0, "offset": 2}, ["k", None], 2, 3, "NotFound"]
 
 
+def test_a_script_fails_if_it_asks_for_removed_records(node: NodeProcess) -> None:
+    node.call("PUT", "/streams/short", {"partitions": 1, "retention_size": "1KiB"})
+    for data in ("gone", "x" * 2_000):
+        node.call("POST", "/streams/short/records", {"records": [{"data": data}]})
+    until(lambda: node.call("GET", "/streams/short/partitions/0/records")["start"])
+    code = """
+    const count = (options) =>
+      jobd.streams.read("short", options).then((page) => page.events.length, (e) => e.message);
+    return Promise.all([{}, { offset: 1 }, { offset: 0 }, { since: "1h" }].map(count));
+    """
+    whole, later, *refusals = output(node, code)
+    assert (whole, later) == (1, 1)
+    assert all("retention has removed" in str(refusal) for refusal in refusals)
+    assert output(node, code, ignore=["records_removed"]) == [1, 1, 1, 1]
+
+
 def test_a_group_has_one_trigger(node: NodeProcess) -> None:
     consume(node, "one", {"group": "shared"}, cmd="true")
     with pytest.raises(Refused, match="belongs to the trigger one"):

@@ -105,6 +105,9 @@ class MemoryLog:
     def offset_at(self, partition: str, timestamp_ms: int, end: int) -> int:
         raise NotImplementedError
 
+    def removed_ms(self, partition: str) -> int | None:
+        raise NotImplementedError
+
     def backlog(self, partition: str, offset: int, end: int) -> Backlog:
         stored = self._range(partition, offset, end)
         return Backlog(sum(h.end - max(h.base, offset) for h, _ in stored), 0)

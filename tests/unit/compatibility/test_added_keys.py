@@ -30,7 +30,13 @@ __all__ = ["jobctl", "served"]
 
 BEFORE = DEFAULTS_SCHEMA - 1
 OF_COMMANDS = ("process_out_of_memory", "truncated_output", "unfinished_work")
-OF_SCRIPTS = ("ignored_locale", "undecoded_response", "replaced_work", "node_branch")
+OF_SCRIPTS = (
+    "ignored_locale",
+    "undecoded_response",
+    "records_removed",
+    "replaced_work",
+    "node_branch",
+)
 OF_CALLS = ("process_out_of_memory", "unfinished_work")
 OPTIONAL = [*OF_COMMANDS, "unmatched_artifacts"]
 JOB = {"type": "command", "cmd": "true", "artifacts": ["out"]}

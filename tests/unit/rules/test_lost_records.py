@@ -102,6 +102,29 @@ def test_a_job_lacks_the_events_between_the_history_and_the_kept_ones(served, jo
     assert types_in(jobctl("job", "events", job, "-o", "json", code=66)) == ["jobd:job:submitted"]
 
 
+def test_a_list_from_the_oldest_event_fails_while_the_history_is_down(served, jobctl, client):
+    client.emit("a")
+    served.node.past.is_down = True
+    assert "a" in types_in(jobctl("event", "list", "-o", "json", code=0))
+    drop_events(served, are_in_history=True)
+    client.emit("b")
+    for options in ((), ("--filter", "x=1")):
+        assert "history is down" in jobctl("event", "list", *options, "-o", "json", code=66).err
+    with pytest.raises(Incomplete):
+        list(client.events(follow=False))
+    served.node.past.is_down = False
+    assert types_in(jobctl("event", "list", "-o", "json", code=0))[-2:] == ["a", "b"]
+
+
+def test_a_list_from_the_oldest_event_fails_at_a_hole(served, jobctl, client):
+    client.emit("a")
+    drop_events(served, are_in_history=True)
+    client.emit("b")
+    drop_events(served)
+    client.emit("c")
+    assert types_in(jobctl("event", "list", "-o", "json", code=66))[-2:] == ["a", "c"]
+
+
 @pytest.fixture
 def topics(served, tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "TOPIC_UPKEEP_S", 0.01)
@@ -128,3 +151,38 @@ def test_a_read_of_a_topic_fails_only_if_it_starts_at_a_lost_offset(served, jobc
         client.streams.fetch("t", 0, 0)
     assert raised.value.result == client.streams.fetch("t", 0, 1)
     assert raised.value.result == client.streams.fetch("t")
+
+
+@pytest.mark.parametrize("kept", [0, 1])
+def test_a_read_of_a_period_fails_only_if_that_has_lost_records(
+    served, jobctl, client, topics, kept
+):
+    def produce(value):
+        served.api("POST", "/streams/t/records", {"records": [{"data": value}]})
+
+    served.api("PUT", "/streams/t", {"partitions": 1, "retention_size": "1KiB", "retention": "5h"})
+    produce("gone")
+    assert jobctl("stream", "consume", "t", "--since", "9d", code=0).out
+    clock, later_ms = served.node.clock, (3 if kept else 6) * 3_600_000
+
+    def wait():
+        clock.time_ms += later_ms
+        clock.monotonic_ms += later_ms
+
+    served.do(wait)
+    if kept:
+        produce("x" * 2_000)
+    until(lambda: client.streams.fetch("t").start == 1)
+    assert len(jobctl("stream", "consume", "t", "--since", "2h", code=0).out.splitlines()) == kept
+    assert len(client.streams.fetch("t", since="2h").records) == kept
+    lossy = "4h" if kept else "7h"
+    ran = jobctl("stream", "consume", "t", "--since", lossy, code=66)
+    assert len(ran.out.splitlines()) == kept and "offset 0 of partition 0" in ran.err
+    with pytest.raises(Incomplete) as raised:
+        client.streams.fetch("t", since=lossy)
+    assert raised.value.result == client.streams.fetch("t")
+    if kept:
+        jobctl("stream", "tail", "t", "--since", "2h", "--limit", "1", code=0)
+        jobctl("stream", "tail", "t", "--since", lossy, "--limit", "1", code=66)
+    served.api("PUT", "/streams/t", {"partitions": 1, "retention": "9d"})
+    jobctl("stream", "consume", "t", "--since", lossy, code=66)

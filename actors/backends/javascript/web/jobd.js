@@ -212,6 +212,10 @@
       for (const [name, value] of Object.entries(asValue(given))) query[name] = String(value);
       const inLine = query.wait === undefined ? inOrder : inTurns; // a wait holds up no write
       const page = await inLine(() => ask("list_records", { params, query }));
+      if (page.gap) {
+        const text = `retention has removed records of ${topic} that this read asks for`;
+        host.refuse(Error, "records_removed", text, "raise the stream's retention, or read from its start");
+      }
       return { events: page.items, nextOffset: page.next_offset, start: page.start, end: page.end };
     },
   };
