@@ -1,6 +1,6 @@
 """The part of `jobctl app deploy` that runs in the project's own Python, which can import the app.
 
-python -m jobd.deploy_command MODULE[:NAME] [--prune] [--now] [--advice TEXT]
+python -m jobd.deploy_command [--pool=NAME] MODULE[:NAME] [--prune] [--now] [--advice TEXT]
 
 TEXT is printed if an import fails.
 """
@@ -30,12 +30,15 @@ _MISSING: Final = (
 )
 
 
-def deploy(target: str, *, prune: bool, now: bool) -> None:
+def deploy(target: str, *, prune: bool, now: bool, pool: str = "") -> None:
     """Deploy an `App`, or a backend in a module with Django's settings. Raises JobdError."""
     path, _, name = target.partition(":")
     sys.path[:0] = dict.fromkeys(map(str, (Path.cwd(), code_folder(Path.cwd()))))
+    App._given_to_deploy = {"placement": {"pool": pool}} if pool else {}
     module = import_module(path.removesuffix(".py").replace("/", "."))
     if hasattr(module, "INSTALLED_APPS"):
+        if pool:
+            raise InvalidInput("a Django backend takes its pool from `placement` in its OPTIONS")
         import django
 
         os.environ["DJANGO_SETTINGS_MODULE"] = module.__name__
@@ -67,10 +70,12 @@ def _print_warning(notice: Notice) -> None:
 
 
 if __name__ == "__main__":
+    pool = sys.argv.pop(1).partition("=")[2] if sys.argv[1].startswith("--pool=") else ""
+    prune, now = ("--prune" in sys.argv[2:], "--now" in sys.argv[2:])
     advice = sys.argv[-1:] if "--advice" in sys.argv[2:] else []
     try:
         with reporting_to(_print_warning):  # whatever the app's code does to `logging`
-            deploy(sys.argv[1], prune="--prune" in sys.argv[2:], now="--now" in sys.argv[2:])
+            deploy(sys.argv[1], prune=prune, now=now, pool=pool)
     except JobFailed as failed:
         adds_nothing = failed.remote_traceback.strip() in failed.message
         details = "" if adds_nothing else failed.remote_traceback

@@ -41,6 +41,8 @@ def in_long_form(spec: Any) -> Any:
     spec = with_long_retry(spec)
     if kind != "job" or spec.get("type") is not None:
         return spec
+    if spec.get("image") is not None:
+        return spec | {"type": "container"}
     if spec.get("shell") is None and spec.get("cmd") is None:
         return spec
     return spec | {"type": IMPLIED_TYPE}

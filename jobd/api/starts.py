@@ -13,6 +13,7 @@ from actors.core.security.confinement import needs_host
 from actors.core.trigger import by_hand
 from actors.core.trigger.definition import find_trigger
 from actors.errors import Forbidden
+from actors.model import keys
 from actors.model.spec import JobSpec
 from actors.model.target import Target
 from jobd.api.gateway import Written
@@ -87,7 +88,7 @@ async def fire_trigger(call: Call[ChangeQuery, FireBody]) -> Reply:
 def _check_only_input(body: FireBody) -> None:
     if body.changes_spec:
         raise Forbidden(
-            "a narrow token can't change a saved job's arguments, variables, tasks or files",
+            "a narrow token can't change a saved job's arguments, variables, tasks, files or pool",
             remedy="Pass the values in `input`, or use a token with the scope run.",
         )
 
@@ -101,6 +102,8 @@ async def _start(
     cause = None if call.principal.is_narrow else await submitter_of(call)
     request = call.request_key(f"{operation} {name}")
     changes = call.body
+    if changes.pool and target and (saved := call.gateway.view.get(keys.template(target.name))):
+        call.gateway.check_pool(changes.override(saved.record))
     if target is not None and target.kind == "pipeline":
         changes = replace(changes, input=call.as_written("input", None))
     asked = _WithoutHost(changes) if call.principal.is_confined else changes

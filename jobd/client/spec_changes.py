@@ -24,7 +24,8 @@ _SHORT_FOR: Final = {
 _WHOLE: Final = ("args", "command", "cron", "entrypoint", "type")
 _USERS_OWN: Final = ("environment", "input", "input_schema", "labels", "modules", "output_schema")
 _RIVALS: Final = {
-    "shell": ("cmd", "args"),
+    "shell": ("cmd", "args", "command"),
+    "command": ("shell",),
     "cmd": ("shell",),
     "node": ("pool",),
     "pool": ("node",),

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Coroutine, Mapping
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, TypeVar, overload
 
 from actors.core.python.app_name import APP, APP_NAME
 from actors.core.python.inlined import inlined
@@ -36,6 +36,8 @@ class App:
     code, and calls the version that `deploy` has stored. Raises ValueError for an unusable name.
     """
 
+    _given_to_deploy: ClassVar[dict[str, Any]] = {}  # the flags of `jobctl app deploy`, as keys
+
     def __init__(
         self, name: str, *, deployed: bool = False, **defaults: Unpack[AppOptions]
     ) -> None:
@@ -44,7 +46,7 @@ class App:
                 f"{name!r} can't name an app; use up to 31 lowercase letters, digits, _ and -"
             )
         self._keys = AppKeys(name, deployed=deployed)
-        self._defaults = {**defaults, APP: self._keys}
+        self._defaults = {**defaults, **self._given_to_deploy, APP: self._keys}
         self._functions: dict[tuple[str, str], JobFunction[..., Any, Any]] = {}
         self._schedules: dict[str, dict[str, Any]] = {}
         self._servers: dict[str, type] = {}

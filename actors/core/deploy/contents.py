@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from itertools import chain
-from typing import Any, NamedTuple
+from collections.abc import Collection, Iterator
+from itertools import chain, islice
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -22,6 +22,8 @@ from actors.model.app import AppCode
 from actors.model.deploy import Check
 from actors.model.notice import Notice, NoticeGroup
 from actors.model.spec import JobSpec, Trigger
+
+_NAMED: Final = 5  # of the functions that share a warning
 
 
 class Contents(NamedTuple):
@@ -56,7 +58,7 @@ class Contents(NamedTuple):
 def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
     """Read the specs of all functions, queues and definitions. Raises InvalidInput, TooLarge."""
     specs, checks = [], dict[object, tuple[Check, JobSpec]]()
-    warnings: dict[tuple[Notice, bool], NoticeGroup] = {}
+    warnings: dict[tuple[Notice, bool], dict[str, None]] = {}  # with the names that they concern
     for function, index, path in _places(code):
         written = written_spec(code, function, index)
         try:
@@ -74,12 +76,20 @@ def contents_of(code: AppCode, *, is_stored: bool = False) -> Contents:
             if not is_stored:
                 refuse_certain(placed_warnings(found, ignore=spec.ignore), path)
             for _, notice in found:
-                named = notice._replace(text=f"{function or spec.name}: {notice.text}")
-                is_ignored = notice.code in spec.ignore
-                warnings.setdefault((notice, is_ignored), NoticeGroup(named, is_ignored=is_ignored))
+                names = warnings.setdefault((notice, notice.code in spec.ignore), {})
+                names[function or spec.name] = None
     if not is_stored:
         _check_unread(code)
-    return Contents(code, specs, list(checks.values()), list(warnings.values()))
+    groups = [
+        NoticeGroup(notice._replace(text=f"{_listed(names)}: {notice.text}"), is_ignored=ignores)
+        for (notice, ignores), names in warnings.items()
+    ]
+    return Contents(code, specs, list(checks.values()), groups)
+
+
+def _listed(names: Collection[str]) -> str:
+    more = f" and {len(names) - _NAMED} more" if len(names) > _NAMED else ""
+    return ", ".join(islice(names, _NAMED)) + more
 
 
 def checked_functions(code: AppCode, check: Check) -> list[str]:

@@ -3,7 +3,8 @@
 A step's key wins, in any of its spellings, and null removes a default. Mappings merge, and lists
 don't. A step gets only the keys of its job type, so gates and sub-pipelines get none. It gets
 `files` and `artifacts` only if it has a place for them. If a pipeline has Python steps, the
-defaults for a project and its packages reach only those, as in every release.
+defaults for a project and its packages reach only those, as in every release. Likewise, if
+some steps are containers by their `type`, a default `image` doesn't reach the steps with `shell`.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from actors.core.pipeline_spec.form import SECTIONS, STEP, job_type_of, only_wai
 from actors.core.spec.form import COMMON
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.job_types.command import COMMAND
+from actors.core.spec.job_types.container import CONTAINER
 from actors.core.spec.job_types.packages import PACKAGES
 from actors.core.spec.problems import Path, Problems, TooManyProblemsError
 from actors.core.spec.reading import TOO_REPETITIVE, VALUE_BYTES
@@ -39,7 +41,8 @@ _FREE_KEYS: Final = ("environment", "labels", "input", "modules")
 # The other defaults that a step's key replaces.
 _REPLACES: Final = {
     "cmd": ("shell",),
-    "shell": ("cmd", "args"),
+    "shell": ("cmd", "args", "command", "entrypoint"),
+    "command": ("shell",),
     "image": ("build",),
     "build": ("image",),
     "retry": ("on_failure",),
@@ -55,11 +58,26 @@ def with_long_steps(pipeline: dict[str, Any]) -> dict[str, Any]:
     typed = {key: dict(item) if type(item) is dict else item for key, item in pipeline.items()}
     if "defaults" in typed:
         typed["defaults"] = in_long_form(typed["defaults"])
-    has_default_type = follow(typed, ("defaults", "type")) == IMPLIED_TYPE
+    default_type = follow(typed, ("defaults", "type"))
+    has_image_for_all = default_type == "container" and not _is_mixed(pipeline)
     for section, name, step in steps_as_written(pipeline):
-        needs_no_type = has_default_type or _is_gate(step)
+        if has_image_for_all:
+            has_type = not any(step.get(key, MISSING) is None for key in ("image", "type"))
+        else:
+            has_type = default_type == IMPLIED_TYPE and step.get("image") is None
+        needs_no_type = has_type or _is_gate(step)
         typed[section][name] = with_long_retry(step) if needs_no_type else in_long_form(step)
     return typed
+
+
+def _is_mixed(pipeline: dict[str, Any]) -> bool:
+    """Return whether a `type` makes one of the steps a container that has no `shell` or `cmd`."""
+    default = follow(pipeline, ("defaults", "type"))
+    return any(
+        step.get("type", default) == "container"
+        for _, _, step in steps_as_written(pipeline)
+        if not (step.keys() & {"shell", "cmd", "pipeline"} or _is_gate(step))
+    )
 
 
 def with_defaults(
@@ -145,6 +163,8 @@ def _fitting(defaults: dict[str, Any], step: Any, has_python: bool) -> dict[str,
     foreign = _OF_SOME_TYPES - job_type.form.keys() if job_type else set()
     if has_python and job_type is COMMAND:
         foreign |= PACKAGES.keys()
+    if job_type is CONTAINER and defaults.get("type") != "container":
+        foreign.add("shell")  # it would replace the image's own command
     if job_type and _has_mounts(defaults) != (job_type.files == "container"):
         foreign.add("volumes")
     fitting = _without(defaults, foreign | STEP.keys())

@@ -97,7 +97,6 @@ _NOT_OF_BATCHES: Final = {
 }
 WITHOUT_ATTEMPTS: Final = "retry_without_attempts"
 _AT_ONCE: Final = Trigger()
-_ADD_CONTAINER: Final = "to run the image, add `type: container`"
 _ADD_SHELL: Final = "for a command line, write `shell: python train.py`"
 _LIST_IN_CMD: Final = "expected a program, got a list; write `cmd: python` and `args: [train.py]`"
 _LINE_IN_CMD: Final = Notice(
@@ -308,13 +307,12 @@ def _read_values(
         type_ = ""  # of another type nothing is known: any key may be right
     if type_ == "command" and type(obj.get("cmd")) is list:
         problems.add(("cmd",), _LIST_IN_CMD)
-    likely_type = type_ or ("container" if "image" in obj else "")
-    hints = _ELSEWHERE.get(likely_type, JOB_HINTS)
+    hints = _ELSEWHERE.get(type_, JOB_HINTS)
     values = read_fields(_KEYS.get(type_, _ALL), obj, (), problems, hints)
     if obj.get("name") is None:
         problems.add(("name",), "name is missing")
     if obj.get("type") is None and obj.keys().isdisjoint(PROGRAM_HINTS):
-        problems.add(("type",), f"type is missing; {_ADD_CONTAINER if likely_type else _ADD_SHELL}")
+        problems.add(("type",), f"type is missing; {_ADD_SHELL}")
     if type_:
         take_pool(obj, values, type_, problems)
         _take_own(obj, values, JOB_TYPES[type_], problems)

@@ -5,12 +5,17 @@ The schema covers every constraint on a single key. Only `parse_job` checks comb
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from actors.core.spec.form import COMMON
 from actors.core.spec.job_types import JOB_TYPES
 from actors.core.spec.kinds import Field, properties
 from actors.model.spec_kind import IMPLIED_TYPE
+
+_NEEDED: Final[dict[str, dict[str, Any]]] = {
+    IMPLIED_TYPE: {},
+    "container": {"anyOf": [{"required": ["type"]}, {"required": ["image"]}]},
+}
 
 
 def job_schema(common: dict[str, Field] = COMMON, noun: str = "job") -> dict[str, Any]:
@@ -28,7 +33,7 @@ def job_schema(common: dict[str, Field] = COMMON, noun: str = "job") -> dict[str
             {
                 "title": f"{type_} {noun}",
                 "properties": {"type": {"const": type_}, **properties(own.form)},
-                **({} if type_ == IMPLIED_TYPE else {"required": ["type"]}),
+                **_NEEDED.get(type_, {"required": ["type"]}),
             }
             for type_, own in JOB_TYPES.items()
         ],

@@ -19,6 +19,14 @@ if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
 
+def placed(spec: JobSpec, placement: Placement) -> JobSpec:
+    """Return a spec in another place. In a pool, it loses the keys that have no effect there."""
+    if placement.pool is None:
+        return replace(spec, placement=placement)
+    backend = {key: value for key, value in spec.backend.items() if key not in ("reuse", "idle_ms")}
+    return replace(spec, placement=placement, preempt=False, backend=backend)
+
+
 def placed_anew(gateway: Gateway, node: str | None, pool: str | None, spec: JobSpec) -> JobSpec:
     """Return the spec, if the new place would accept it. Raises InvalidSpec, NotFound."""
     view, placement = gateway.view, Placement(node=node, pool=pool)
@@ -28,10 +36,9 @@ def placed_anew(gateway: Gateway, node: str | None, pool: str | None, spec: JobS
     written = written_job(whole(view, replace(plain, module_digest="")))
     if job_from_mapping(written, now_ms=0, is_stored=True).placement.pool != pool:
         raise InvalidInput("a durable function runs on a node", remedy="give it a node")
+    spec = placed(spec, placement)
     if pool is None:
-        return replace(spec, placement=placement)
-    backend = {key: value for key, value in spec.backend.items() if key not in ("reuse", "idle_ms")}
-    spec = replace(spec, placement=placement, preempt=False, backend=backend)
+        return spec
     gateway.check_pool(spec)
     for reason in pool_reasons(view, list(gateway.rooms()), spec):
         if reason["code"] == "pool_unknown":

@@ -29,6 +29,7 @@ from actors.model.job_files import FileSource
 from actors.model.run_changes import RunChanges
 from actors.model.spec import JobSpec
 from actors.model.target import Target
+from jobd.api.jobs.new_place import placed
 from jobd.api.jobs.written_job import written_job
 
 
@@ -46,7 +47,8 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     `input` sets keys of a job's saved input, or replaces that input if `merge_input` is false.
     `environment` adds to a job's variables, and `args` replaces its arguments, or a container's
     `command`. `files` are placed over the saved files, and replace an entry with the same `source`
-    and `target`. A pipeline takes only `input`, and a narrow token can give nothing else.
+    and `target`. `pool` replaces a job's placement. A pipeline takes only `input`, and a narrow
+    token can give nothing else.
     """
 
     input: Any = None
@@ -55,11 +57,12 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     tasks: int | None = None
     files: Annotated[list[SentFiles], msgspec.Meta(max_length=limits.FILE_SOURCES)] = []
     merge_input: bool = True
+    pool: str | None = None
 
     @property
     def changes_spec(self) -> bool:
         """Whether anything but the input is changed."""
-        if self.environment or self.files:
+        if self.environment or self.files or self.pool:
             return True
         return self.args is not None or self.tasks is not None
 
@@ -107,9 +110,12 @@ class FireBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             stand_in = replace(template, backend={"code": "0"}, module_digest="", files=sent)
         written = written_job(stand_in) | stand_in.backend  # a container keeps its entrypoint
         written["environment"] = written.get("environment", {}) | (self.environment or {})
-        changes = {arguments_key(template): self.args, "tasks": self.tasks}
+        changes: dict[str, Any] = {arguments_key(template): self.args, "tasks": self.tasks}
+        changes["placement"] = {"pool": self.pool} if self.pool else None
         written |= {key: value for key, value in changes.items() if value is not None}
         read = template_from_mapping(written, is_stored=True)
+        if self.pool:
+            template = placed(template, read.placement)
         return replace(
             template,
             argv=template.argv if self.args is None else read.argv,

@@ -109,6 +109,8 @@ def _dropped_keys(old: JobSpec, new: JobSpec) -> list[str]:
     dropped = _keys_of(old) - _keys_of(new) - _NOT_MISSED
     if new.build is not None:  # the built image takes the place of the old image
         dropped.discard("image")
+    if new.placement.node or new.placement.pool:  # the user has chosen another place
+        dropped -= {"placement.node", "placement.pool"}
     return sorted(dropped)
 
 

@@ -30,7 +30,7 @@ from jobd.cli.apply.leftovers import (
 )
 from jobd.cli.apply.other_clones import clone_notice
 from jobd.cli.apply.plain_job import apply_job, mark_id, plan_job
-from jobd.cli.apply.spec_tree import read_tree, recursive_option
+from jobd.cli.apply.spec_tree import SpecTree, read_tree, recursive_option
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
@@ -92,10 +92,26 @@ _set_option: Final = click.option(
     "folder]",
 )
 
+_pool_option: Final = click.option(
+    "--pool",
+    metavar="NAME",
+    help="Run the jobs in this pool, and the steps that have no node or pool of their own.",
+)
+
+
+def _read(files: Sequence[str], pool: str | None, *, recursive: bool) -> SpecTree:
+    tree = read_tree(files, recursive=recursive)
+    if not pool:
+        return tree
+    from jobd.cli.specs.overrides import in_pool
+
+    return tree._replace(documents=[in_pool(document, pool) for document in tree.documents])
+
 
 @click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
+@_pool_option
 @click.option(
     "--prune",
     "prunes",
@@ -117,6 +133,7 @@ def apply(
     session: Session,
     files: tuple[str, ...],
     recursive: bool,
+    pool: str | None,
     prunes: bool,
     set_name: str,
     adopts: bool,
@@ -146,7 +163,7 @@ def apply(
     """
     if prunes and not (set_name or set_of(files)):
         raise Failure("--prune needs --set NAME when the specs come from stdin", exit_code=USAGE)
-    tree = read_tree(files, recursive=recursive)
+    tree = _read(files, pool, recursive=recursive)
     documents = in_order(tree.documents)
     marks = Applied(session, tree, set_name, adopts=adopts)
     may_prune = partial(is_agreed, tree, prunes=prunes, yes=yes)
@@ -232,9 +249,12 @@ def _check_projects(document: Document) -> None:
 @click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
+@_pool_option
 @_set_option
 @pass_session
-def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: str) -> None:
+def diff(
+    session: Session, files: tuple[str, ...], recursive: bool, pool: str | None, set_name: str
+) -> None:
     """Compare spec files with the jobs and pipelines in the cluster.
 
     Each spec is compared with the definition or the newest job of the same name. The output is a
@@ -242,7 +262,7 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
     code is 1 if anything differs. Resources that the files no longer contain are named on stderr.
     """
     session.is_dry_run, differ = True, False
-    tree = read_tree(files, recursive=recursive)
+    tree = _read(files, pool, recursive=recursive)
     marks = Applied(session, tree, set_name)
     if notice := clone_notice(session, tree, marks):
         warn(notice)
@@ -258,16 +278,19 @@ def diff(session: Session, files: tuple[str, ...], recursive: bool, set_name: st
 @click.command(cls=SpecFilesCommand)
 @file_option
 @recursive_option
+@_pool_option
 @output_option
 @pass_session
-def plan(session: Session, files: tuple[str, ...], recursive: bool, form: str) -> None:
+def plan(
+    session: Session, files: tuple[str, ...], recursive: bool, pool: str | None, form: str
+) -> None:
     """Preview how jobs and pipelines would run.
 
     Nothing is submitted. For each spec, you see the initial state, the reasons for a wait, and
     which requirements each node fails to meet. A pipe or `-o yaml` also gets the normalized spec.
     """
     session.is_dry_run = True
-    tree = read_tree(files, recursive=recursive)
+    tree = _read(files, pool, recursive=recursive)
     marks = Applied(session, tree)
 
     def plan_one(document: Document) -> tuple[dict[str, Any], str]:

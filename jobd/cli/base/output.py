@@ -173,9 +173,12 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
 
 def note_problems(file: str | None, problems: Iterable[dict[str, Any]]) -> None:
     """Print each problem of a spec, with its position if that is known."""
+    from jobd.cli.base.typed_flags import label_of  # few commands have a problem
+
     for problem in problems:
         place = f"{_position(file, problem)}: " if file else ""
-        note(f"{place}{problem['path']}: {problem['message']}")
+        flag = "" if file else label_of(problem["path"], has_file=False)
+        note(f"{place}{flag or problem['path']}: {problem['message']}")
 
 
 def _position(file: str, found: dict[str, Any]) -> str:

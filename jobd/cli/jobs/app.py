@@ -48,8 +48,9 @@ _common.add_delete(
     help="Delete the schedules and servers that the new version no longer defines.",
 )
 @click.option("--now", is_flag=True, help="Skip the check, so that the version never waits.")
+@click.option("--pool", metavar="NAME", help="Make this pool the app's default place.")
 @pass_session
-def deploy(session: Session, target: str, prune: bool, now: bool) -> None:
+def deploy(session: Session, target: str, prune: bool, now: bool, pool: str | None) -> None:
     """Make the code in this folder the current version of an app.
 
     NAME is the variable with a `jobd.App`, as in `shop.tasks:app`. For Django, MODULE has your
@@ -68,7 +69,8 @@ def deploy(session: Session, target: str, prune: bool, now: bool) -> None:
     flags = [flag for flag, is_set in (("--prune", prune), ("--now", now)) if is_set]
     python, passed_over = _python()
     advice = ["--advice", _repair(passed_over)] if passed_over else []
-    command = [python, "-m", "jobd.deploy_command", target, *flags, *advice]
+    first = [f"--pool={pool}"] if pool else []  # an older JobD would ignore it in any other place
+    command = [python, "-m", "jobd.deploy_command", *first, target, *flags, *advice]
     raise SystemExit(subprocess.call(command, env=variables))  # noqa: S603
 
 

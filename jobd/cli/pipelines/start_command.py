@@ -48,6 +48,7 @@ _CHANGES_OF_JOB: Final = (
         help="Add this file or folder to the saved files, or replace its saved copy. Repeatable.",
     ),
     click.option("--tasks", type=int, help="Split the job into this many numbered tasks."),
+    click.option("--pool", metavar="NAME", help="Run the job in this pool."),
 )
 _ABOUT_CHANGES: Final = (
     "The flags change only this run and its retries. ARGS, after `--`, replace a job's arguments, "
@@ -112,11 +113,12 @@ class _Start(NamedTuple):
     env: tuple[str, ...] = ()
     send: tuple[str, ...] = ()
     tasks: int | None = None
+    pool: str | None = None
     no_cache: bool = False
 
     @property
     def changes_spec(self) -> bool:
-        return bool(self.args or self.env or self.send) or self.tasks is not None
+        return bool(self.args or self.env or self.send or self.pool) or self.tasks is not None
 
     def first_of(self, candidates: Sequence[Candidate]) -> tuple[str, ApiReply]:
         """Start the first candidate that exists for this token. Its work is a `job` or a `run`."""
@@ -154,6 +156,10 @@ class _Start(NamedTuple):
 
     def _start_pipeline(self, noun: str, pipeline: str) -> ApiReply:
         client = self.session.client
+        if self.pool:
+            line = f"jobctl apply --pool {self.pool} -f FILE"
+            cause = f"{self.name} is a pipeline, whose steps get their pool when you save it"
+            raise Failure(cause, remedy=f"Run `{line}`, and then start it.", exit_code=USAGE)
         if self.changes_spec:
             raise Failure(f"{self.name} is a pipeline, so it takes only --input", exit_code=USAGE)
         inputs = run_inputs(client, pipeline, self.inputs)
@@ -181,6 +187,8 @@ class _Start(NamedTuple):
             changes["args"] = self.args
         if self.tasks is not None:
             changes["tasks"] = self.tasks
+        if self.pool:
+            changes["pool"] = self.pool
         if self.send:
             from jobd.client.resuming import files_to_send  # it loads the code for files
 

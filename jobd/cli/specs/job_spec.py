@@ -114,6 +114,8 @@ def keys_of(options: dict[str, Any]) -> dict[str, Any]:
         "parallelism": options["parallelism"],
     }
     keys = {key: value for key, value in wanted.items() if value not in (None, {}, [])}
+    if options["gpu"] == 0:  # for a spec or a resumed job that has a GPU
+        keys["resources"]["gpu"] = None
     if options["resumable"]:
         keys["checkpoint"] = {"folder": True}
     elif options["checkpoint"]:

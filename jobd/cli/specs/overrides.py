@@ -1,4 +1,4 @@
-"""Apply the flags of `run` and `job create` to the spec in a file."""
+"""Apply the flags of `run` and `job create` to the spec in a file, and `apply --pool`."""
 
 from __future__ import annotations
 
@@ -8,12 +8,13 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from actors.core.pipeline_spec.reader import read_pipeline_document
 from actors.core.spec.document import read_document
 from actors.core.spec.form import AS_WRITTEN
 from actors.errors import InvalidSpec, TooLarge
 from actors.model.spec_kind import in_long_form
 from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.specs.documents import Document, relative_paths
+from jobd.cli.specs.documents import Document, findings, kind_of, relative_paths, values_of
 from jobd.cli.specs.settings import with_settings
 from jobd.client.resuming import with_project_again
 from jobd.client.sent_again import sent_paths
@@ -38,6 +39,19 @@ def overridden(document: Document, keys: dict[str, Any], settings: Sequence[str]
     if isinstance(given.get("project"), str) and _has_stored_files(spec):
         spec = with_project_again(spec, given["project"])
     spec = with_settings(changed(spec, keys), settings)
+    return Document(document.file, 0, json.dumps(spec).encode())
+
+
+def in_pool(document: Document, pool: str) -> Document:
+    """Return a job or a pipeline with a pool. An invalid one stays, with its line numbers."""
+    kind, keys = kind_of(document), {"placement": {"pool": pool}}
+    if kind not in ("job", "pipeline") or findings(document)[0]:
+        return document
+    if kind == "job":
+        spec = changed(values_of(document), keys)
+    else:
+        spec = read_pipeline_document(document.text, document.file).value
+        spec = spec | {"defaults": changed(spec.get("defaults") or {}, keys)}
     return Document(document.file, 0, json.dumps(spec).encode())
 
 

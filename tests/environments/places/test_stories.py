@@ -139,7 +139,7 @@ def test_a_story_ends_alike_everywhere(node, story, ending, tmp_path_factory):
     if ending == "success":
         assert story.printed in printed + desk.call(story.after)
     if story.name == "map" and desk.engine:
-        assert len(jobs()) <= 6, "each job costs a Pod or a task"
+        assert len(jobs()) <= 4, "each job costs a Pod or a task"
     if story.name not in ("app", "map"):  # a warm worker's calls share their folder
         jobctl("job", "download", ended[-1]["id"], "--folder", "--to", "kept", code=0)
         assert (folder / "kept/last.txt").read_text() == "42"

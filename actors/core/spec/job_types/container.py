@@ -112,6 +112,7 @@ _FORM: Final = {
         "the command: a list, or a script for `bash -eo pipefail` or for its `#!` line",
         "the image's own",
     ),
+    "shell": Field("shell", SHELL_LINE, "a script, which means the same as in `command`"),
     "entrypoint": Field(
         "entrypoint", list_of(LINES), "the program that runs the command", "the image's own"
     ),
@@ -220,6 +221,10 @@ def _normalize(written: Values, values: Values, problems: Problems) -> None:
         )
     if (trigger := values.get("trigger")) is not None and trigger.serve is not None:
         _publish(trigger.serve.port, own, problems)
+    if (script := values.pop("shell", None)) is not None:
+        if own.get("command") is not None:
+            problems.add(("shell",), "command and shell can't be combined")
+        own["command"] = script
     if type(line := own.get("command")) is str:
         if own.get("entrypoint"):
             problems.add(
