@@ -208,7 +208,8 @@ COMMON: Final[dict[str, Field]] = {
     "type": Field(
         "type",
         choice(*JOB_TYPES, also=ALSO),
-        "the kind of job; `shell` and `cmd` imply `command`, and `javascript` is an alias of `js`",
+        "the kind of job; `image` implies `container`, `shell` or `cmd` alone implies `command`, "
+        "and `javascript` is an alias of `js`",
     ),
     "description": Field(
         "description",

@@ -93,4 +93,4 @@ def test_a_deploy_names_every_function_that_a_warning_concerns():
         name: Function(0, {"name": name, "function": name, "reuse": True}) for name in "fg"
     }
     (warning,) = contents_of(AppCode([base], functions)).warnings
-    assert warning.notice.text.startswith("f, g: ")
+    assert warning.first.text.startswith("f, g: ")

@@ -2,6 +2,8 @@
 
 from types import SimpleNamespace
 
+import pytest
+
 from jobd.functions.group_size import GroupSize
 from jobd.functions.map_width import MapWidth
 
@@ -21,6 +23,15 @@ def test_a_model_that_the_first_item_loads_is_loaded_six_times():
         width.note_result(is_probing=size.is_probing)
         done += 1
     assert len(groups) == 6
+
+
+@pytest.mark.parametrize(("start_s", "item_s", "items"), [(8, 0.2, 50), (120, 1, 500)])
+def test_a_map_pays_for_few_starts_of_pods(start_s, item_s, items):
+    size, groups = GroupSize(), [1]
+    while sum(groups) < items:
+        size.learn(groups[-1], item_s, item_s * (groups[-1] - 1), 5, 0, outside_s=start_s)
+        groups.append(size.next(items - sum(groups), 2))
+    assert len(groups) <= 4
 
 
 def test_the_width_doubles_until_jobs_have_to_wait():

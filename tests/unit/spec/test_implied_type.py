@@ -66,12 +66,13 @@ def test_a_client_finds_the_project_of_a_job_without_a_type(kind):
     assert has_local_paths(with_whole_jobs(short))
 
 
-def test_only_a_command_may_leave_its_type_out():
+def test_only_a_command_or_an_image_may_leave_its_type_out():
     schema = Draft202012Validator(job_schema())
     assert schema.is_valid({"name": "a", "shell": "date"})
-    assert not schema.is_valid({"name": "a", "image": "alpine"})
+    assert schema.is_valid({"name": "a", "image": "alpine", "shell": "date"})
+    assert not schema.is_valid({"name": "a", "code": "1"})
     with pytest.raises(InvalidSpec, match="type is missing"):
-        job_from_mapping({"name": "a", "image": "alpine"}, now_ms=0)
+        job_from_mapping({"name": "a", "code": "1"}, now_ms=0)
 
 
 @pytest.mark.parametrize("other", [{"gate": {}}, {"pipeline": "child"}])
