@@ -160,6 +160,7 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
     detail: str = ""
     version: str = ""
     waiting_for_gpus: int = 0
+    needs_images: bool = False  # a job supervisor of 0.9.0 still handles this Kubernetes pool
 
     @property
     def free(self) -> int:
@@ -200,6 +201,9 @@ class PoolRoom(msgspec.Struct, frozen=True, kw_only=True):
     def obstacles(self, spec: JobSpec) -> list[Reason]:
         """Return why a job can't be handed over now."""
         reasons = self.never_runs(spec)
+        if self.needs_images and spec.type != "container":
+            text = "JobD 0.9.0 still handles it; restart its holder while the pool is empty"
+            reasons.append(Reason("type", text, False))
         if self.problem:
             reasons.append(Reason("problem", self.detail, False))
         elif self.used >= self.slots:
@@ -554,6 +558,7 @@ def shape_of(spec: JobSpec) -> Shape:
         spec.checkpoint is None,
         spec.isolated,
         spec.confined,
+        spec.placement.pool and spec.limits,
         spec.build is None,
         spec.gpu and gpu_worker_kind(spec),
         caller_of(spec),

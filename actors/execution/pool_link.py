@@ -54,6 +54,7 @@ from actors.runtime import Context, Effect, Effects, Tell, handles
 from actors.store.replica_messages import Nudge, Subscribe
 
 _log: Final = logging.getLogger(__name__)
+_PROGRAMS_IN_PODS: Final = 13  # the first schema whose job supervisors run commands on Kubernetes
 _OLD_SUPERVISOR: Final = (
     "its job supervisor is from an old release; JobD replaces it once the pool's jobs have ended"
 )
@@ -233,12 +234,14 @@ class PoolLink(SupervisorLink):
 
     def _room(self) -> PoolRoom:
         settings, largest, status = self._settings, self._settings.largest, self._status
+        is_older = self._welcome is not None and self._welcome.schema < _PROGRAMS_IN_PODS
         room = PoolRoom(
             kind=settings.kind,
             slots=settings.slots,
             ahead=settings.ahead,
             largest=Resources(round((largest.cpu or 0) * 1000), size(largest.memory or "") or 0),
             largest_gpus=largest.gpu,
+            needs_images=settings.kind == "kubernetes" and is_older,
         )
         if self._secret_problem:
             return replace(room, problem="secret", detail=self._secret_problem)

@@ -17,6 +17,7 @@ _USUAL_S: Final = 1.0
 _LONGEST_S: Final = 60.0
 _START_UPS: Final = 5  # a job works at least this many times as long as it takes to start
 _LAST_START_UPS: Final = 3  # the same, for the last jobs
+_MOST_OUTSIDE_S: Final = 120.0
 _GROWTH: Final = 32
 
 
@@ -30,6 +31,7 @@ class GroupSize:
         self._most_remaining = 0
         self._longest_s = _LONGEST_S
         self._target_s = _USUAL_S
+        self._outside_s = _MOST_OUTSIDE_S
 
     @property
     def seconds(self) -> float:
@@ -56,13 +58,19 @@ class GroupSize:
         result_bytes: int,
         timeout_ms: int,
         load_s: float = 0.0,
+        outside_s: float = 0.0,
     ) -> None:
         """Take note of a job, which needed `first_s` to load its module and do its first item.
 
-        `load_s` is the part of that time that is known to be loading.
+        `load_s` is the part of that time that is known to be loading. `outside_s` is the further
+        time that a pool has needed for the job, such as the start of a Pod and its installation.
         """
+        self._outside_s = min(self._outside_s, outside_s)  # some jobs wait for a machine too
+        self._longest_s = max(_LONGEST_S, 2 * _START_UPS * self._outside_s)
         if timeout_ms:
-            self._longest_s = min(_LONGEST_S, timeout_ms / 10_000)
+            self._longest_s = min(self._longest_s, timeout_ms / 10_000)
+        is_too_long = first_s >= self._longest_s
+        first_s, load_s = first_s + self._outside_s, load_s + self._outside_s
         is_unclear = items == 1 and load_s < first_s / 2  # the item may have included more start-up
         if is_unclear:
             self._target_s = max(self._target_s, first_s)  # enough to start a second item
@@ -72,7 +80,7 @@ class GroupSize:
             self._worthwhile = int(_LAST_START_UPS * (first_s - item_s) / item_s)
             self._target_s = max(_USUAL_S, _START_UPS * (first_s - item_s))
             fitting = min(self._target_s, self._longest_s / 2) / item_s
-        if first_s >= self._longest_s:
+        if is_too_long:
             fitting = 1
         most = min(max(self._size, _GROWTH * items), RESULT_BYTES * items / 2 / result_bytes)
         self._size = max(1, int(min(fitting, most, MAP_GROUP_ITEMS)))

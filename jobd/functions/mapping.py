@@ -19,6 +19,7 @@ import time
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -110,6 +111,13 @@ def map_items(
     if refused := [key for key in NOT_FOR_MAPS if definition.keys().get(key) is not None]:
         raise TypeError(f"{definition.name} can't be mapped, because its spec has `{refused[0]}`")
     return _Map(definition, items, return_exceptions=return_exceptions).results(ordered=ordered)
+
+
+def _seconds_in_pool(job: JobDetail) -> float:
+    if not (job.pool and job.started_at and job.finished_at):
+        return 0.0
+    started, finished = map(datetime.fromisoformat, (job.started_at, job.finished_at))
+    return (finished - started).total_seconds()
 
 
 class _Map:
@@ -242,6 +250,7 @@ class _Map:
     def _collect(self) -> None:
         """Wait for the earliest group. If it takes long, collect the others that have finished."""
         earliest, poll_s = self._window[min(self._window)], _FIRST_POLL_S
+        narrow_from_s = earliest.submitted_s
         while True:
             self._progress.show(len(self._window))
             with outlasting(unless=REFUSALS):
@@ -251,10 +260,18 @@ class _Map:
             others = [] if self._is_full or len(self._window) == 1 else self._ended()
             if sum(not self._is_full and self._take(group, 0) for group in others):
                 return
-            if self._width.is_narrow and time.monotonic() > earliest.submitted_s + _NARROW_S:
+            if self._width.is_narrow and self._is_starting(earliest):
+                narrow_from_s = time.monotonic()
+            if self._width.is_narrow and time.monotonic() > narrow_from_s + _NARROW_S:
                 self._width.is_narrow = False
                 return
             poll_s = min(2 * poll_s, _POLL_S)
+
+    @outlasting(unless=REFUSALS)
+    def _is_starting(self, group: _Group) -> bool:
+        """Return whether a pool has yet to start a job, so that its items may still be quick."""
+        is_in_pool = self._keys.get("placement", {}).get("pool")
+        return bool(is_in_pool and self._client.get_job(group.job_id).pool_wait)
 
     @outlasting(unless=REFUSALS)
     def _ended(self) -> list[_Group]:
@@ -330,6 +347,7 @@ class _Map:
                 size_bytes,
                 job.spec.get("timeout_ms", 0),
                 output.get(LOAD, 0.0),
+                max(0, _seconds_in_pool(job) - first_s - rest_s),
             )
         results = self._results(group, job, output, retry)
         first, item_bytes = group.first, size_bytes // count + _ITEM_BYTES

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from actors.core.supervisor.pools.ray_waits import why_waiting
+from actors.core.supervisor.pools.waits import why_waiting
 from actors.core.text.sizes import exact_text, gib
 
 

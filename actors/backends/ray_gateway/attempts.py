@@ -20,7 +20,7 @@ from actors.backends.ray_gateway.storage import Archive, Blob
 from actors.backends.ray_gateway.wire import STATE, STDERR, Channel, Launch, Message
 from actors.backends.reports.notice_lines import marked_line
 from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS
-from actors.core.supervisor.pools.ray_waits import why_waiting
+from actors.core.supervisor.pools.waits import why_waiting
 from actors.limits import POOL_SLOTS, RAY_SILENT_S
 
 _TASKS: Final = 3  # for one attempt, if Ray loses them before they have claimed it

@@ -18,7 +18,7 @@ from actors.core.placement import DISK_FULL
 from actors.core.python.map_progress import MAP, has_failed_items, map_of
 from actors.core.scheduling.stalls import BEHIND_WAITERS, Stalls
 from actors.core.store.view import Entry, View, walk
-from actors.core.supervisor.pools.ray_waits import fits_no_machine
+from actors.core.supervisor.pools.waits import fits_no_machine
 from actors.core.topic.unprocessed import measured, survey, unprocessed_of
 from actors.errors import NotFound
 from actors.model import keys

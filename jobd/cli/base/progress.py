@@ -73,7 +73,7 @@ def telling_why(
                 if on_running and job["state"] == "running":
                     on_running(job)
                 why = explain(job)
-                if not is_told and not _NO_NODE.isdisjoint(each["code"] for each in why["reasons"]):
+                if not is_told and any(map(_needs_person, why["reasons"])):
                     is_told = True
                     first, *reasons = why_lines(why)
                     note(f"jobctl: {first}", *reasons)
@@ -85,6 +85,14 @@ def telling_why(
         yield line
     finally:
         line.close()
+
+
+def _needs_person(reason: dict[str, Any]) -> bool:
+    if reason["code"] != "pool_wait":
+        return reason["code"] in _NO_NODE
+    from actors.core.supervisor.pools.waits import may_need_person
+
+    return may_need_person(reason["message"])
 
 
 def why_lines(why: dict[str, Any]) -> list[str]:

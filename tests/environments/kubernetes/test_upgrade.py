@@ -7,7 +7,7 @@ import pytest
 
 from tests.docs.pages import ROOT
 from tests.environments.pools.engine import in_network
-from tests.environments.pools.pool_node import PoolNode
+from tests.environments.pools.pool_node import POOL, PoolNode
 from tests.environments.upgrade.releases import Installation, checkout_of
 from tests.integration.job_files.conftest import artifacts, kept_files, succeeded, upload
 from tests.integration.node_process import until
@@ -38,6 +38,9 @@ def test_pods_outlast_an_upgrade(cluster, tmp_path, replaces_supervisor):
         new = node.start().run("echo new")
         assert node.written(succeeded(node, new)) == b"new\n"
         assert (node.pool_supervisor() != supervisor) == replaces_supervisor
+        if not replaces_supervisor:  # it would crash on a command
+            command = node.submit(type="command", cmd="true", placement={"pool": POOL})
+            until(lambda: "restart its holder while the pool is empty" in node.why(command))
         go_on.touch()
         for job in jobs:
             assert node.written(succeeded(node, job)) == b"ready\n"

@@ -157,11 +157,13 @@ def kubernetes_with_python(folder: Path) -> Iterator[Kubernetes]:
     home = Path(sys.base_prefix).resolve()
     (stdlib,) = home.glob("lib/python3.*")
     python = [home / "bin/python3", *stdlib.glob("lib-dynload/*.so")]
+    libraries = ("dl", "gcc_s", "m", "pthread", "rt")  # every distribution has these
+    for_uv = [file for name in libraries for file in Path("/lib").glob(f"*-gnu/lib{name}.so.?")]
     with running_engine("docker") as engine:
         tools = [programs / "uv", Path("/usr/bin/factor")]
         import_image(engine, default, [*python, *tools], data=[stdlib])
-        import_image(engine, "python:test", python, data=[stdlib])
-        import_image(engine, "shell:test")
+        import_image(engine, "python:test", [*python, *for_uv], data=[stdlib])
+        import_image(engine, "shell:test", for_uv)
         save = ["docker", "save", "-o", folder / "images.tar", default, "python:test", "shell:test"]
         check_call(save, env=engine.client_environment)
     with started(Kubernetes()) as cluster:

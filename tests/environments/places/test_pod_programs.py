@@ -107,9 +107,11 @@ def test_packages_that_cannot_be_reached_are_named(node, silent_server):
 
 def test_an_image_that_cannot_be_pulled_is_named_with_its_setting(cluster, tmp_path):
     with with_image(cluster, tmp_path, "127.0.0.1:9/absent:1") as node:
-        job = node.submit(type="command", cmd="true", placement={"pool": POOL})
-        until(lambda: "127.0.0.1:9/absent" in node.why(job), MINUTE_S)
-        assert "the pool's `image`" in node.ended(job)["detail"]
+        began = time.monotonic()
+        with Laptop(node, tmp_path).start("run", "--pool", POOL, "--", "true", text=True) as run:
+            next(line for line in run.stderr if "127.0.0.1:9/absent" in line)
+            assert time.monotonic() - began < MINUTE_S
+            assert "the pool's `image`" in run.stderr.read()
 
 
 def test_gpus_that_no_machine_has_differ_from_busy_gpus(node, tmp_path):

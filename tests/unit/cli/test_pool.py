@@ -8,7 +8,7 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from actors.core.supervisor.pools.ray_waits import why_waiting
+from actors.core.supervisor.pools.waits import why_waiting
 from jobd.cli.base.session import LISTED
 from tests.docs.screens import shows
 from tests.docs.session import commands

@@ -36,6 +36,9 @@ _NO_UV: Final = (
     "the pool's machine needs uv to install a job's dependencies; run `pip install uv` there, "
     "or install the packages there and leave `dependencies` out"
 )
+_NO_INDEX: Final = (
+    "the pool can't reach the job's packages; set UV_DEFAULT_INDEX to an index that it can reach"
+)
 
 
 class CannotStart(Exception):
@@ -126,5 +129,6 @@ class Preparation(NamedTuple):
             why = f"the installation was killed, or took more than {PYTHON_INSTALL_S} s"
             raise CannotStart(why, "install")
         if code:
-            raise CannotStart(output.decode(errors="replace").strip().split("\n")[-1], "install")
+            why = output.decode(errors="replace").strip().rpartition("\n")[2]
+            raise CannotStart(f"{_NO_INDEX}. {why}" if "(Connect)" in why else why, "install")
         return output

@@ -25,7 +25,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
 )
 from actors.backends.job_supervisor.pools.port import End
 from actors.core.supervisor.launch import Launch
-from actors.core.supervisor.pools.ray_waits import NO_MACHINE
+from actors.core.supervisor.pools.waits import NO_MACHINE
 from actors.core.supervisor.supervisor_protocol import LOST_PROCESS
 from actors.core.text.sizes import size_text
 

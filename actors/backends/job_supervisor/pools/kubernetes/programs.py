@@ -40,6 +40,7 @@ export UV_CACHE_DIR="${UV_CACHE_DIR:-/jobd/cache/uv}" HF_HOME="${HF_HOME:-/jobd/
 LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}/usr/local/nvidia/lib64"
 """
 INSTALLATION: Final = f"""{_DEFAULTS}\
+export UV_HTTP_CONNECT_TIMEOUT="${{UV_HTTP_CONNECT_TIMEOUT:-5}}"  # uv tries four times
 export JOBD_CACHE=/{_RUNNER}/cache UV_PYTHON_INSTALL_DIR=/{_RUNNER}/cache/environments/interpreters
 if ! command -v uv >/dev/null && gzip -d /{_RUNNER}/uv.gz && chmod +x /{_RUNNER}/uv; then
     /{_RUNNER}/uv --version >/dev/null && PATH=$PATH:/{_RUNNER}
@@ -126,7 +127,11 @@ def with_result_files(launch: Launch, output: Path) -> Launch:
 
 
 def with_failure(end: End, launch: Launch, output: Path) -> End:
-    """Add the exception that a Python job has left in place of its output."""
+    """Add the remedy for the pool's image, or the exception that a Python job has left."""
+    is_program = launch.python is not None or bool(launch.argv)
+    if is_program and end.obstacle in ("image", "login", "registry") and "sidecar" not in end.detail:
+        cause = end.detail.rpartition("; ")[0] or end.detail
+        return end._replace(detail=f"set the pool's `image` to one that its Pods can pull; {cause}")
     if launch.python is None or end.reason != "exit" or not end.code:
         return end
     detail, obstacle = take_failure(str(output), REASONS)

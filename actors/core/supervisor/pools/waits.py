@@ -1,4 +1,4 @@
-"""Say what a job waits for on Ray. The gateway sends nothing but this sentence to the node."""
+"""Say what a job waits for in its pool. A pool sends nothing but this sentence to the node."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Final
 
 from actors.core.text.sizes import size_text
 
-NO_MACHINE: Final = "no machine of the cluster has"  # a Pod waits for the same reason
+NO_MACHINE: Final = "no machine of the cluster has"  # on Kubernetes
 _NO_NODE: Final = "no Ray node has"  # the gateways of all releases say so
 
 
@@ -23,6 +23,11 @@ def why_waiting(demand: Mapping[str, float], nodes: Sequence[Mapping[str, float]
 def fits_no_machine(why: str) -> bool:
     """Return whether a job that waits for this reason needs a larger machine."""
     return why.startswith((_NO_NODE, NO_MACHINE))
+
+
+def may_need_person(message: str) -> bool:
+    """Return whether a message about a job's wait says that a machine or an image is missing."""
+    return any(sign in message for sign in (_NO_NODE, NO_MACHINE, "failed to pull"))
 
 
 def _amount(name: str, amount: float) -> str:
