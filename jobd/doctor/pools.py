@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from actors.core.supervisor.pools.settings import KINDS
 from jobd.api.views.diagnosis_views import Finding
 from jobd.doctor.subject import Subject, ok, problem, warning
 
@@ -25,6 +24,6 @@ def pools(subject: Subject) -> Iterator[Finding]:
             remedy = "Its jobs wait until you have fixed this; `jobctl pool list` shows its state."
             yield problem(check, report.detail, remedy)
         else:
-            engine = report.room.version or KINDS[settings.kind].title
+            engine = report.room.version or settings.kind.title()
             holder = "this node" if report.holder == running.node.id else "another node"
             yield ok(check, f"{holder} holds it, and is connected to {engine}")

@@ -13,7 +13,7 @@ from actors.core.spec.kinds import Field, properties
 from actors.model.spec_kind import IMPLIED_TYPE
 
 _NEEDED: Final[dict[str, dict[str, Any]]] = {
-    IMPLIED_TYPE: {},
+    IMPLIED_TYPE: {"not": {"required": ["image"]}},
     "container": {"anyOf": [{"required": ["type"]}, {"required": ["image"]}]},
 }
 

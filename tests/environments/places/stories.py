@@ -111,6 +111,13 @@ STORIES = (
         printed="weights 42",
     ),
     Story(
+        name="workspace",
+        files={"requirements.txt": "tiny"},
+        line="jobctl run POOL FLAGS --workspace . --get model/ -- python train.py",
+        after="jobctl run POOL FLAGS --workspace . -- sh -c 'echo found $(cat last.txt model/*)'",
+        printed="found 4242",
+    ),
+    Story(
         name="sweep",
         files={"requirements.txt": "tiny"},
         line="jobctl run POOL FLAGS --project . --sweep item=1,2 --wait --name sweep "

@@ -65,7 +65,10 @@ def test_large_values_and_exceptions_travel(node, tmp_path, monkeypatch):
 
 
 def test_a_resume_can_leave_its_pool_and_its_gpu(node, tmp_path):
-    jobctl, script = Laptop(node, tmp_path), "[ -e last ] || { echo saved >last; exit 1; }; cat last"
+    jobctl, script = (
+        Laptop(node, tmp_path),
+        "[ -e last ] || { echo saved >last; exit 1; }; cat last",
+    )
     jobctl("run", "--pool", POOL, "--gpu", "1", "--resumable", "--name", "t", script, code=1)
     (here,) = node.call("GET", "/nodes")["items"]
     ran = jobctl("run", "--resume", "t", "--node", here["name"], "--gpu", "0", code=0)

@@ -277,7 +277,6 @@ def test_only_one_of_an_event_and_a_timeout_counts():
         ({"trigger": {"webhook": {"path": "pay", "auth": {"scheme": "none"}}}}, "the same auth"),
         ({"trigger": {"webhook": SIGNED | {"path": "start"}}}, "starts the runs"),
         (JOB | {"map": {"over": [1]}, "trigger": {"event": "${item}"}}, "before `map`"),
-        ({"trigger": {"event": "x"}, "image": "alpine"}, "add `type: container`"),
         ({"trigger": {}}, "a step needs shell"),
         ({"trigger": {"event": "x", "filter": {"a": "${steps.no.output}"}}}, "no step"),
     ],

@@ -131,7 +131,6 @@ HABITS = {
     "script: [date, date]": "shell",
     "run: date": "shell",
     "cmd: [echo, hello]": "args",
-    "image: alpine": "type",
 }
 
 

@@ -528,6 +528,7 @@ class PodAttempt:
             with suppress(PoolError, RejectedError):
                 log = await self._cluster.pods.installer_log(pod)
                 self._cluster.events.wrote(self._key, 0, PROGRESS_STREAM, log)
+        end = programs.with_image_remedy(end, self._launch)
         is_unstarted = end.reason == "lost" and self._witness.never_ran
         return end._replace(obstacle=NOT_STARTED) if is_unstarted else end
 

@@ -126,12 +126,17 @@ def with_result_files(launch: Launch, output: Path) -> Launch:
     return replace(launch, work=replace(work, artifacts=patterns))
 
 
+def with_image_remedy(end: End, launch: Launch) -> End:
+    """Replace the remedy for a failed pull if the pool has chosen the image, and not the job."""
+    is_pull = end.obstacle in ("image", "login", "registry") and "sidecar_image" not in end.detail
+    if not (is_pull and (launch.python or launch.argv)):
+        return end
+    cause = end.detail.rpartition("; ")[0] or end.detail
+    return end._replace(detail=f"set the pool's `image` to one that its Pods can pull; {cause}")
+
+
 def with_failure(end: End, launch: Launch, output: Path) -> End:
-    """Add the remedy for the pool's image, or the exception that a Python job has left."""
-    is_program = launch.python is not None or bool(launch.argv)
-    if is_program and end.obstacle in ("image", "login", "registry") and "sidecar" not in end.detail:
-        cause = end.detail.rpartition("; ")[0] or end.detail
-        return end._replace(detail=f"set the pool's `image` to one that its Pods can pull; {cause}")
+    """Add the exception that a Python job has left in place of its output."""
     if launch.python is None or end.reason != "exit" or not end.code:
         return end
     detail, obstacle = take_failure(str(output), REASONS)
