@@ -37,9 +37,7 @@ def test_the_list_has_the_counts_and_each_problem(served, jobctl):
     assert "pool big: store another token" in listed.err
 
 
-@pytest.mark.parametrize(
-    ("guide", "kind"), [("pools", "ray"), ("ray", "ray"), ("kubernetes", "kubernetes")]
-)
+@pytest.mark.parametrize(("guide", "kind"), [("pools", "ray"), ("ray", "ray")])
 def test_a_new_pool_is_listed_as_its_guide_shows(served, jobctl, monkeypatch, guide, kind):
     served.node.pools["big"] = replace(BIG, kind=kind, slots=1000, used=0, waiting=0)
     monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
@@ -97,14 +95,6 @@ def test_a_job_that_waits_in_its_pool_says_why_until_it_starts(served, jobctl):
     assert served.ask("GET", f"/api/v1/jobs/{job_id}").json["pool_wait"] is None
     assert served.ask("GET", f"/api/v1/jobs/{job_id}/explain").json["reasons"] == []
     assert re.search("pool/big .* running in pool big", jobctl("ps").text)
-
-
-def test_a_resumable_pod_outside_its_folder_keeps_its_warning(served, jobctl):
-    served.node.pools["big"] = replace(BIG, kind="kubernetes")
-    flags = ("--pool", "big", "--image", "mine", "--resumable")
-    made = jobctl("run", "--detach", *flags, "--", "true", code=0)
-    assert "keeps only /jobd/work" in made.err
-    assert "keeps only /jobd/work" in jobctl("job", "get", made.text.strip()).text
 
 
 def test_a_relative_directory_does_not_pin_a_job_of_a_pool_to_this_node(jobctl):

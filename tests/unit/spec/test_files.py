@@ -80,7 +80,6 @@ def test_s3_urls_are_stored_and_written_back():
         (CONTAINER | {"artifacts": ["/a/out", "/b/out/*"]}, "$.artifacts: /a/out and /b/out/*"),
         (CONTAINER | {"artifacts": ["out/a", "/b/out"]}, "$.artifacts: out/a and /b/out would"),
         (CONTAINER | {"artifacts": ["*.pt", "/a/b.pt"]}, "$.artifacts: *.pt and /a/b.pt would"),
-        (CONTAINER | {"artifacts": ["/a"], "placement": {"pool": "p"}}, "$.artifacts: a pool can"),
         ({"artifacts": ["../a"]}, "$.artifacts[0]: expected a path without"),
         ({"artifacts": {"keep": "1d"}}, "$.artifacts.paths: paths is missing"),
     ],

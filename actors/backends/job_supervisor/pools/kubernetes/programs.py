@@ -32,6 +32,7 @@ from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
 
 _WORK: Final = f"/{CONTAINER_WORK}"
+_IN_POD: Final = "actors.backends.ray_gateway.worker.in_pod"
 _RUNNER: Final = "jobd/.runner"
 # The image and the pool's template can set these too. GKE mounts NVIDIA's driver in that folder.
 _DEFAULTS: Final = """\
@@ -56,7 +57,7 @@ fits python3 || fits python || {{
 }}
 "$python" -I -m zipfile -e /{_RUNNER}/code.zip /{_RUNNER}/code &&
 exec "$python" -u -c 'import runpy, sys; sys.path[:1] = sys.argv[1:]
-runpy.run_module("actors.backends.ray_gateway.worker.in_pod", run_name="__main__")' \
+runpy.run_module("{_IN_POD}", run_name="__main__")' \
 /{_RUNNER}/code /{_RUNNER}/code/tools
 """
 
