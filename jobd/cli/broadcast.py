@@ -6,12 +6,12 @@ import json
 import math
 import sys
 from collections.abc import Callable, Iterable
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from typing import Any, Final
 
 import click
 
-from actors.errors import InvalidSpec, JobdError
+from actors.errors import InvalidSpec
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import paragraph, prose, sections, summary
@@ -52,7 +52,6 @@ from jobd.client.retry import outlasting
 from jobd.client.work_notices import shown_notices
 
 _ENDED: Final = ("succeeded", "failed", "cancelled")
-_LAST_LINES: Final = 10  # JobD's own notes may follow those of the job
 _GROUPS: Final = ("ok", "failed", "missing", "pending")
 _COLOURS: Final = {"ok": "green", "running": "cyan", "failed": "red", "missing": "yellow"}
 _COLUMNS: Final[tuple[Column, ...]] = (
@@ -135,7 +134,7 @@ def run(session: Session, /, file: str | None, key: str | None, form: str, **opt
         click.echo(printed_id(session.client, body["group_id"]))
         say_done("Started the broadcast.")
     else:
-        _print(session.client, form, body)
+        _print(form, body)
 
 
 def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: str) -> None:
@@ -148,7 +147,7 @@ def show(session: Session, group_id: str, *, watching: bool, wait: bool, form: s
         _follow(session.client, group_id, form)
         return
     body = session.client.call(Ops.get_broadcast(group_id))
-    _print(session.client, form, body)
+    _print(form, body)
     if body["detail"] and form in ("table", "wide") and not is_screen(form):
         print_lines([f"{body['state']}: {body['detail']}"])
     if form in ("table", "wide"):
@@ -223,34 +222,22 @@ def _follow(client: Client, group_id: str, form: str) -> None:
     ):
         for event, _, data in client.stream(Ops.stream_broadcast(group_id)):
             if is_live and event == "node":
-                nodes[data["node"]] = _with_log(client, data)
+                nodes[data["node"]] = data
             elif screen is not None and event in ("progress", "end"):
                 has_end_line = event == "end" and is_watched()  # which gives the outcome
                 screen.draw(_lines(data, nodes.values(), form, with_summary=not has_end_line))
             if event == "end":
                 break
     if not is_live:
-        _print(client, form, data)
+        _print(form, data)
     raise SystemExit(end_run(client, data | {"id": group_id}, "broadcast"))
 
 
-def _print(client: Client, form: str, body: dict[str, Any]) -> None:
+def _print(form: str, body: dict[str, Any]) -> None:
     if form in ("table", "wide"):
-        print_lines(
-            broadcast_lines(body | {"ok": [_with_log(client, n) for n in body["ok"]]}, form)
-        )
+        print_lines(broadcast_lines(body, form))
     else:
         print_one(form, body, name=f"broadcast/{body['group_id']}")
-
-
-def _with_log(client: Client, node: dict[str, Any]) -> dict[str, Any]:
-    """Return a node with the job's last line of text, if it succeeded without an output."""
-    if node["state"] == "ok" and node["output"] is None:
-        with suppress(JobdError):  # the log is on that node, which may be away
-            lines = client.call(Ops.read_logs(node["job"], tail=_LAST_LINES))["items"]
-            for line in (line for line in reversed(lines) if line.get("stream") != "jobd"):
-                return node | {"detail": f"(log) {line.get('text', '').strip()}"}
-    return node
 
 
 def broadcast_lines(body: dict[str, Any], form: str = "table") -> list[str]:
@@ -272,20 +259,12 @@ def _lines(
     if not is_screen(form):
         heading = f"broadcast/{body['group_id']} {body['name']} {state(body)}: {counts}"
         return [heading, *table, *_results(body, _value)]
-    results = [] if _has_collected_nothing(body) else prose(_results(body, value_text))
+    results = [] if body.get("is_empty") else prose(_results(body, value_text))
     if not with_summary:
         return sections(table, results)
     text = f"({short(body['group_id'])}) {body['state']}: {counts}"
     first = [*summary(body["state"], body["name"], text), *paragraph(body["detail"], "  ")]
     return sections(first, table, results)
-
-
-def _has_collected_nothing(body: dict[str, Any]) -> bool:
-    """Most commands write only a log, so their collected outputs are all null."""
-    outputs = body.get("result") or body["partial_result"]  # a progress event has no result
-    if body["strategy"] != "collect" or not isinstance(outputs, list):
-        return False
-    return all(output is None for output in outputs)
 
 
 def _results(body: dict[str, Any], as_text: Callable[[Any], str]) -> list[str]:
@@ -302,6 +281,8 @@ def _results(body: dict[str, Any], as_text: Callable[[Any], str]) -> list[str]:
 def _outcome(node: dict[str, Any]) -> str:
     if node["output_omitted"]:
         return "too large to show; run `jobctl job output JOB`"
+    if line := node.get("last_line"):
+        return f"(log) {line}"
     return (
         str(node["detail"] or node["reason"]) if node["output"] is None else _value(node["output"])
     )

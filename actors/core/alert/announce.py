@@ -18,6 +18,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -115,7 +116,7 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
 
 def announce_finding(view: View, txn: Txn, subject: str, finding: HealthFinding) -> Txn | None:
     """Add news for every alert that has room to the transaction that records it for good."""
-    notice = Notice(subject, subject_name(view, subject), finding.state, finding)
+    notice = _about(view, subject)(finding.state, finding)
     data = {"notices": msgspec.to_builtins([notice])}
     messages: dict[str, list[OwnMessage]] = {}
     for destination in destinations(view):
@@ -152,7 +153,7 @@ def _remarks(
     if has_new_records and _takes_failures(view, *destination.split("/")):
         findings[UNPROCESSED] = records_news(view, subject)
     return {
-        kind: Notice(subject, subject_name(view, subject), kind, finding)
+        kind: _about(view, subject)(kind, finding)
         for kind, finding in findings.items()
         if finding is not None
     }
@@ -210,8 +211,8 @@ def _failure_news(
         failures = tuple(failures_for(hook, known[subject], left[subject]))
         if 0 < len(failures) <= room:
             room -= len(failures)
-            name, count = subject_name(view, subject), left.pop(subject)
-            notices.append(Notice(subject, name, FAILED, failures=count, separate=failures))
+            count = left.pop(subject)
+            notices.append(_about(view, subject)(FAILED, failures=count, separate=failures))
     return notices, left
 
 
@@ -240,12 +241,18 @@ def _due_ms(view: View, name: str, secret: str, now_ms: int, *, is_patient: bool
 
 def _notice(view: View, subject: str, health: HealthRecord, news: Announced) -> Notice:
     schedule = schedule_of(view, subject) if news.news == "recovered" else None
-    return Notice(
-        subject,
-        subject_name(view, subject),
+    return _about(view, subject)(
         news.news,
         None if news.news == "recovered" else health.problem or health.last,
         health.failures,
         news.breaks >= limits.ALERT_FLAP_BREAKS,
         failed_days=failed_advice(keys.last(subject), schedule, health),
     )
+
+
+def _about(view: View, subject: str) -> partial[Notice]:
+    """Begin a notice with the words by which users know its subject."""
+    trigger = view.get(keys.trigger(keys.last(subject)))
+    is_saved_job = keys.is_under(subject, keys.TRIGGERS) and trigger and trigger.record.is_manual
+    noun = "saved job" if is_saved_job else ""
+    return partial(Notice, subject, subject_name(view, subject), noun=noun)

@@ -60,6 +60,7 @@ class Notice(msgspec.Struct, frozen=True):
     is_flapping: bool = False
     separate: tuple[SeparateFailure, ...] = ()
     failed_days: str = ""  # the advice that goes with a recovery
+    noun: str = ""  # if the subject's key has another word
 
     @property
     def is_list(self) -> bool:
@@ -233,6 +234,7 @@ def _is_good(notice: Notice) -> bool:
 
 def _headline(notice: Notice) -> str:
     kind, _, *condition = notice.subject.split("/")
+    kind = notice.noun or kind
     if notice.subject == LOSSES:
         return "JobD has deleted results"
     if notice.news == "waiting":

@@ -137,6 +137,16 @@ def lack(request: GpuRequest, rooms: Sequence[CardRoom]) -> GpuLack | None:
     return GpuLack(f"{wanted}: {'; '.join(told)}", is_permanent)
 
 
+def withheld(request: GpuRequest, rooms: Sequence[CardRoom], node_name: str) -> str:
+    """Return why a node can't grant a request, if a pause, a fault or other programs are why."""
+    found = [(room, _obstacle(request, room)) for room in rooms if not _is_unknown(room.card)]
+    outside = [(room, obstacle) for room, obstacle in found if obstacle in ("state", "others")]
+    if not outside or sum(o not in _PERMANENT for _, o in found) - len(outside) >= request.count:
+        return ""
+    room, obstacle = outside[0]
+    return f"GPU {room.card.index} of {node_name} {_told(obstacle, room)}"
+
+
 def _used_bytes(card: Card) -> int:
     """Return what is used beside the grants."""
     return card.foreign_bytes + card.unreturned_bytes + card.over_bytes

@@ -31,7 +31,7 @@ _REASONS: Final[dict[Reason, str]] = {
     "disk": "because node {node} was short of disk space",
     "replaced": "to make room for later runs of the same job on node {node}",
     "record": "after the job's record had moved to the history",
-    "pruned": "by `jobctl node prune` on node {node}",
+    "pruned": "on request, to free space on node {node}",
 }
 
 

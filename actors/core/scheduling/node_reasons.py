@@ -9,6 +9,7 @@ from actors.core import placement
 from actors.core.cluster.absence import obstacles, recorded_room
 from actors.core.cluster.heartbeat import NOT_READY
 from actors.core.cluster.restore import is_former
+from actors.core.gpu.admission import withheld
 from actors.core.gpu.outlook import Holder, outlook
 from actors.core.job.work import load_job
 from actors.core.placement import DISK_FULL, NodeRoom
@@ -55,12 +56,26 @@ def node_obstacles(view: View, spec: JobSpec, nodes: Sequence[NodeRoom]) -> Obst
         if full and len(full) == len(suitable):
             return full, lacking
         if suitable:
-            texts = "no node has enough free capacity right now", _cordon(heard)
-            reasons.append(new_reason("no_room", "; ".join(filter(None, texts))))
+            text = "no node has enough free capacity right now"
+            if cause := withheld_gpus(spec, nodes):
+                text = f"no GPU is available right now: {cause}"
+            reasons.append(new_reason("no_room", "; ".join(filter(None, (text, _cordon(heard))))))
         else:
             text = _cordon(lacking) or "no node meets the job's requirements"
             reasons.append(new_reason("no_node", text))
     return reasons, lacking
+
+
+def withheld_gpus(spec: JobSpec, nodes: Iterable[NodeRoom]) -> str:
+    """Return the cause if no job's end would give this job its GPUs on any node, or else ""."""
+    if spec.gpu is None:
+        return ""
+    causes = [
+        withheld(spec.gpu, node.cards, node.capacity.name)
+        for node in nodes
+        if not any(reason.permanent for reason in placement.feasible(spec, node))
+    ]
+    return causes[0] if causes and all(causes) else ""
 
 
 def _cordon(nodes: Iterable[dict[str, Any]]) -> str:

@@ -55,6 +55,7 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         partial_result=None if digest else so_far.value,
         result=msgspec.Raw(content.text_of(view, digest)) if digest else None,
         withheld=members.has_withheld_output(view, record),
+        is_empty=strategy == "collect" and not any(map(has_output, nodes["ok"])),
         conflicts=list(so_far.conflicts),
         reducer_job=record.reducer_job or None,
         ok=nodes["ok"],
@@ -64,6 +65,11 @@ def broadcast_detail(view: View, group_id: str, record: Broadcast) -> BroadcastD
         warnings=job_messages_of(notices),
         notices=notices,
     )
+
+
+def has_output(node: NodeResult) -> bool:
+    """Return whether a node's job has returned a value."""
+    return node.output is not None or node.output_omitted
 
 
 def _nodes(view: View, record: Broadcast) -> Iterator[NodeResult]:

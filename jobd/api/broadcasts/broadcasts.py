@@ -16,6 +16,7 @@ from actors.model.spec_warning import SpecWarning
 from jobd.api.base.problem import places_of
 from jobd.api.base.reading import read_text
 from jobd.api.broadcasts.broadcast_views import broadcast_detail, broadcast_view
+from jobd.api.broadcasts.last_lines import LastLines
 from jobd.api.jobs.jobs import YAML, CancelBody
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream, once
 from jobd.api.routing.cursor import make_cursor, read_cursor
@@ -118,7 +119,7 @@ async def get_broadcast(call: Call[BroadcastGet, None]) -> Reply:
     """Return a broadcast with its nodes and result. With `wait`, first wait for it to finish."""
     with lending(call):
         await call.gateway.broadcasts.wait(call.path("id"), wait_seconds(call.query.wait))
-    return Reply(_detail(call.gateway, call.path("id")))
+    return Reply(await LastLines(call.gateway).added_to(_detail(call.gateway, call.path("id"))))
 
 
 @ROUTES.add(
@@ -144,8 +145,9 @@ async def _follow(gateway: Gateway, group_id: str) -> Items:
         return standing() != seen
 
     sent: dict[str, object] = {}
+    last_lines = LastLines(gateway)
     while True:
-        seen, detail = standing(), _detail(gateway, group_id)
+        seen, detail = standing(), await last_lines.added_to(_detail(gateway, group_id))
         nodes = [*detail.ok, *detail.failed, *detail.missing, *detail.pending]
         items = [Item("node", n) for n in nodes if sent.get(n.node) != (n.state, n.job)]
         sent = {n.node: (n.state, n.job) for n in nodes}

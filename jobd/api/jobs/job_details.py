@@ -23,7 +23,8 @@ from actors.model import keys
 from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.large_output import in_one_piece, large_output, result_file
-from jobd.api.jobs.pools import waits_in, with_pool_waits
+from jobd.api.jobs.live_sentences import with_live_sentences
+from jobd.api.jobs.pools import waits_in
 from jobd.api.jobs.slot_reasons import slot_reasons
 from jobd.api.jobs.withheld_files import check_may_download, check_may_see_output
 from jobd.api.routing.call import Call, File, Pieces, Reply
@@ -108,7 +109,7 @@ async def explain_job(call: Call[ReadQuery, None]) -> Reply:
         found["reasons"] += await _waiting_for_datasets(gateway, job_id)
         found["reasons"] += await _waiting_for_state(gateway, job_id)
         found["reasons"] += await slot_reasons(gateway, job_id, found["reasons"])
-        found["sentence"] = (await with_pool_waits(gateway, [job]))[0].sentence
+    found["sentence"] = (await with_live_sentences(gateway, [job]))[0].sentence
     return Reply(found)
 
 

@@ -19,7 +19,7 @@ from actors.core.files.listing import FileEntry
 from actors.core.job.files.checkpoint import custody_of, directory_of, saved
 from actors.core.job.files.leftovers import own_folder
 from actors.core.job.files.workspace import check_not_lost, open_attempt, workspace_of
-from actors.core.job.keeping import HOW_TO_KEEP, why_deleted
+from actors.core.job.keeping import HOW_TO_KEEP, kept_until_ms, why_deleted
 from actors.core.job.kept_files.artifacts import has_own_folder, is_uncollected, secret_places
 from actors.core.job.resume import why_not_saved
 from actors.core.job.work import load, load_job
@@ -32,6 +32,7 @@ from actors.files.listing_pages import ListingPages
 from actors.folders.archives import tar_size
 from actors.model import keys
 from actors.model.job import TERMINAL, Job, Summary
+from actors.model.keeping import FOREVER_MS
 from actors.model.leftovers import Place
 from actors.model.spec import JobSpec
 from jobd.api.base.reading import beside_loop
@@ -50,6 +51,8 @@ _Attempt = Annotated[int, msgspec.Meta(ge=0, lt=10_000)]
 _Path = Annotated[str, msgspec.Meta(max_length=limits.FILE_PATH_BYTES)]
 _Paths = Annotated[tuple[_Path, ...], msgspec.Meta(max_length=limits.ARTIFACT_PATTERNS)]
 _ERRORS: Final = ("conflict", "node_unreachable", "too_large")
+
+_NEVER: Final = "9999-12-31T00:00:00.000Z"
 
 ROUTES: Final = Routes()
 
@@ -112,7 +115,8 @@ async def _protected(call: Call[Any, Any]) -> list[FolderView]:
     if not call.principal.may("admin"):
         return []
     found = await call.gateway.job_folders.protected(call.path("id"), call.query.checkpoint)
-    items = (_folder_view(folder, node, "lost") for folder, node in found.items())
+    view = call.gateway.view
+    items = (_folder_view(view, folder, node, "lost") for folder, node in found.items())
     return [each for each in items if call.query.task in (None, each.task)]
 
 
@@ -154,18 +158,29 @@ async def _find(
             )
         if is_listed and view.get(keys.attempt(job_id, index, n)) is None:
             outcome = attempts[name].outcome if name in attempts else ""
-            items.setdefault(name, _folder_view(replace(folder, attempt=name), node, outcome))
+            named = replace(folder, attempt=name)
+            items.setdefault(name, _folder_view(state, named, node, outcome, spec))
     return [items[name] for name in sorted(items)], away
 
 
-def _folder_view(folder: KeptFolder, node: str, outcome: str) -> FolderView:
-    _, task, n = keys.attempt_parts(folder.attempt)
+def _folder_view(
+    view: View, folder: KeptFolder, node: str, outcome: str, spec: JobSpec | None = None
+) -> FolderView:
+    job_id, task, n = keys.attempt_parts(folder.attempt)
+    until_ms, terms = max(folder.until_ms, kept_until_ms(view, job_id)), "until {until}"
+    if folder.is_protected:
+        terms = "until you prune it"
+    elif spec is not None and spec.workspace is not None:
+        until_ms, terms = FOREVER_MS, "until you delete the workspace"
+    elif until_ms >= FOREVER_MS:
+        terms = "until you delete the job"
     return FolderView(
         task=task,
         attempt=n,
         node=node,
-        expires_at=stamp(folder.until_ms),
+        expires_at=stamp(until_ms) if until_ms < FOREVER_MS else _NEVER,
         was_lost=outcome == "lost",
+        terms=terms,
     )
 
 

@@ -62,6 +62,9 @@ _PLACE: Final = re.compile(r"[0-9]{1,5}\.[0-9]{1,9}\.[0-9]{1,15}")
 _END: Final = "end"  # the id behind the last item
 _STREAMS: Final = {name: stream for stream, name in _NAMES.items()}
 
+_LAST_LINES: Final = 10  # JobD's own notes may follow those of the job
+_LAST_CHARS: Final = 1000
+
 ROUTES: Final = Routes()
 
 
@@ -175,6 +178,19 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
     expired = attempt > 0 and is_absent(page) and is_old
     gaps = [] if expired else with_deletion(shown, progress or job, attempt, since_ms).gaps
     return Reply(LogPageView(lines, page.next_seq, page.end, gaps, attempt, older or None, expired))
+
+
+async def last_text(gateway: Gateway, job_id: str) -> str:
+    """Return the last line of text that a job itself has written. Raises JobdError."""
+    view = await view_of(gateway, job_id)
+    if (progress := progress_of(view, job_id, 0)) is None or not progress.n:
+        return ""
+    node = node_of_attempt(view, job_id, 0, progress.n)
+    read = partial(gateway.reads.log, job_id, 0, progress.n, stream=None, node=node)
+    recent = partial(_recent, gateway, keys.attempt(job_id, 0, progress.n), node)
+    page, _ = await last_lines(read, line_filter("", None), None, _LAST_LINES, recent)
+    own = b"".join(each.data for each in page.records if _NAMES[each.stream] != "jobd")
+    return own.decode(errors="replace").strip().rpartition("\n")[2][-_LAST_CHARS:].strip()
 
 
 async def _recent(gateway: Gateway, attempt: str, node: str | None) -> list[LogRecord]:

@@ -20,8 +20,8 @@ from jobd.api.gateway.jobs import Steering
 from jobd.api.history.past_jobs import check_present
 from jobd.api.jobs.job_details import explanation_of
 from jobd.api.jobs.job_metrics import with_progress
+from jobd.api.jobs.live_sentences import with_live_sentences
 from jobd.api.jobs.new_place import placed_anew
-from jobd.api.jobs.pools import with_pool_waits
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.query import ChangeQuery, PageSize, ReadQuery
@@ -72,7 +72,7 @@ async def get_queue(call: Call[QueueQuery, None]) -> Reply:
         position = next(positions) if standing == "queued" else None
         obstacle = obstacles.get(job_id)
         items.append(QueuedJob(**job, standing=standing, position=position, obstacle=obstacle))
-    items = await with_pool_waits(call.gateway, items)
+    items = await with_live_sentences(call.gateway, items)
     return Reply(QueueView(await with_progress(call.gateway, items), listing.total))
 
 

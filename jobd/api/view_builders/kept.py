@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from actors.core.cluster.lacked_sets import is_member
+from actors.core.cluster.node_names import name_of
 from actors.core.dag.reuses import Reuses
 from actors.core.files.originals import lasting_holders
 from actors.core.files.references import holders_of, is_lost
@@ -64,7 +65,7 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
         _plain_outputs(view, jobs, job.id, now_ms),
     )
     if output := next(outputs, None):
-        job = replace(job, output_kept=_kept_view(output, keep_ms))
+        job = replace(job, output_kept=_kept_view(view, output, keep_ms))
     if work is not None and work.job.state in TERMINAL:
         on_nodes = _on_nodes(view, work, job, now_ms) if job.left_files or job.checkpoints else ()
         parts += (part for part in on_nodes if any(is_member(view, node) for node in part.nodes))
@@ -73,7 +74,7 @@ def with_kept(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:
             parts += _own(view, work, now_ms, lasting)
     if not (parts or keep_ms):
         return job
-    kept = [_kept_view(part, keep_ms) for part in parts]
+    kept = [_kept_view(view, part, keep_ms) for part in parts]
     left = [replace(e, expires_at=None) for e in job.left_files] if keep_ms > now_ms else None
     return replace(job, kept=kept, is_kept=keep_ms > now_ms, left_files=left or job.left_files)
 
@@ -87,11 +88,26 @@ def _may_have_had_files(view: View, jobs: View, job: JobDetail) -> bool:
     return any(chain(outputs, deletions, records_of(view, job.id)))
 
 
-def _kept_view(part: _Kept, keep_ms: int) -> KeptView:
+def _kept_view(view: View, part: _Kept, keep_ms: int) -> KeptView:
     until_ms = max(part.until_ms, keep_ms)
     until = stamp(until_ms) if until_ms < FOREVER_MS else None
     nodes = sorted(set(part.nodes))
-    return KeptView(part.kind, nodes, until, part.stays_longer, sorted(part.caches), part.is_newest)
+    kept = KeptView(part.kind, nodes, until, part.stays_longer, sorted(part.caches), part.is_newest)
+    return replace(kept, terms=_terms(view, kept))
+
+
+def _terms(view: View, part: KeptView) -> str:
+    if not part.until:
+        terms = "until you delete the job"
+    elif part.is_newest:
+        terms = "until a later success has artifacts, and then while there is room"
+    else:
+        terms = "until {until}" + (", and then while there is room" if part.stays_longer else "")
+    if nodes := [name_of(view, node) for node in part.nodes if node not in part.caches]:
+        terms = f"on {', '.join(nodes)} {terms}"
+    if caches := [name_of(view, node) for node in part.caches]:
+        terms += f"; the cache on {', '.join(caches)} may go earlier"
+    return terms
 
 
 def _with_deleted(view: View, jobs: View, job: JobDetail, now_ms: int) -> JobDetail:

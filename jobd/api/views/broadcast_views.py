@@ -14,7 +14,11 @@ from jobd.api.views.page import Page
 
 
 class NodeResult(msgspec.Struct, frozen=True):
-    """One node's result in a broadcast. If `output_omitted`, get the output from its job."""
+    """One node's result in a broadcast. If `output_omitted`, get the output from its job.
+
+    If a job has succeeded without an output, `last_line` has the end of its log when you get or
+    follow the broadcast.
+    """
 
     node: str
     name: str
@@ -25,6 +29,7 @@ class NodeResult(msgspec.Struct, frozen=True):
     output: Any = None
     output_omitted: bool = False
     withheld: bool = False
+    last_line: str = ""
 
 
 class BroadcastView(msgspec.Struct, frozen=True):
@@ -50,11 +55,13 @@ class BroadcastView(msgspec.Struct, frozen=True):
 class BroadcastProgress(BroadcastView, frozen=True, kw_only=True):
     """Until it has succeeded, `partial_result` is a built-in strategy over the outputs so far.
 
-    If it is `withheld`, you need the scope `run` to see its results.
+    If it is `withheld`, you need the scope `run` to see its results. It `is_empty` if it has only
+    collected nulls, as from commands that write nothing but a log.
     """
 
     partial_result: Any
     withheld: bool = False
+    is_empty: bool = False
 
 
 class BroadcastDetail(BroadcastProgress, frozen=True, kw_only=True):

@@ -80,6 +80,8 @@ class FolderView(msgspec.Struct, frozen=True, kw_only=True):
     """The working directory that a node keeps of an attempt.
 
     If the attempt `was_lost`, as in a restart of its machine, the files may be incomplete.
+    A folder that never expires, such as a workspace, has the year 9999 in `expires_at`.
+    `terms` says for how long it is kept, with `{until}` in the place of that time.
     """
 
     task: int
@@ -87,6 +89,7 @@ class FolderView(msgspec.Struct, frozen=True, kw_only=True):
     node: str
     expires_at: str
     was_lost: bool
+    terms: str = ""
 
 
 class FolderPage(Page[FolderView], frozen=True):

@@ -104,7 +104,7 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     )
     apart += ("output_kept", "output_deleted")
     shown = {key: each for key, each in job.items() if key not in apart}
-    shown |= names | kept_rows(session, job)
+    shown |= names | kept_rows(job)
     spec = job.get("spec") or {}
     if spec.get("backend", {}).get("module") == REMOTE_MODULE:  # its values are packed
         readable = {key: each for key, each in spec.items() if key not in ("backend", "input")}

@@ -52,29 +52,29 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
     with suppress(Forbidden, NotFound):  # the token can't read, or only the artifacts are left
         job = session.client.call(Ops.get_job(job_id))
         if is_screen():
-            print_lines(facts(kept_facts(session, job)))
-        elif rows := kept_rows(session, job):
+            print_lines(facts(kept_facts(job)))
+        elif rows := kept_rows(job):
             print_lines(field_lines("table", rows))
         if _parts(job, "deleted") and not undo:
             note("jobctl: keeping the job doesn't bring back the files that were already deleted")
 
 
-def kept_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
+def kept_rows(job: dict[str, Any]) -> dict[str, str]:
     """Return a row for each kept or deleted part of a job."""
     rows = {f"{each['kind']}_deleted": each["detail"] for each in _parts(job, "deleted")}
     for each in _parts(job, "kept"):
-        rows[f"{each['kind']}_kept"] = _terms(session, each, minute)
+        rows[f"{each['kind']}_kept"] = _terms(each, minute)
     if limits := job.get("result_limits"):
         rows["kept_within"] = "; ".join(limits)
     return rows
 
 
-def kept_facts(session: Session, job: dict[str, Any]) -> Facts:
+def kept_facts(job: dict[str, Any]) -> Facts:
     """Return where and how long a job's main result is kept, for a terminal.
 
     The node lists that part first. The other parts and the limits are left to `kept_rows`.
     """
-    parts = [(part["kind"], _terms(session, part, day)) for part in _parts(job, "kept")]
+    parts = [(part["kind"], _terms(part, day)) for part in _parts(job, "kept")]
     kinds = [kind for kind, terms in parts if terms == parts[0][1]]
     return {
         "Kept": f"{', '.join(kinds)} {parts[0][1]}" if parts else "",
@@ -88,15 +88,6 @@ def _parts(job: dict[str, Any], field: str) -> list[dict[str, Any]]:
     return [*([output | {"kind": "output"}] if output else []), *job.get(field, ())]
 
 
-def _terms(session: Session, part: dict[str, Any], time_text: Callable[[str], str]) -> str:
-    caches = part.get("caches", ())
-    nodes = ", ".join(session.node_name(node) for node in part["nodes"] if node not in caches)
-    where = f"on {nodes} " if nodes else ""
-    cached = ", ".join(map(session.node_name, caches))
-    also = f"; the cache on {cached} may go earlier" if cached else ""
-    if not part["until"]:
-        return f"{where}until you delete the job{also}"
-    if part.get("is_newest"):
-        return f"{where}until a later success has artifacts, and then while there is room{also}"
-    longer = ", and then while there is room" if part["stays_longer"] else ""
-    return f"{where}until {time_text(part['until'])}{longer}{also}"
+def _terms(part: dict[str, Any], time_text: Callable[[str], str]) -> str:
+    terms: str = part.get("terms", "until {until}" if part["until"] else "")
+    return terms.replace("{until}", time_text(part["until"])) if part["until"] else terms

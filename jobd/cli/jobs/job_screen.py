@@ -76,7 +76,7 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
                 "Workspace": texts.get("workspace"),
                 "Checkpoint": texts["checkpoints"],
                 "Copies": texts["copies"] or _why_no_copy(job),
-                **kept_facts(session, job),
+                **kept_facts(job),
                 "Id": job["id"],
             }
         ),

@@ -131,12 +131,12 @@ def folder_advice(client: Client, job_id: str) -> Advice | None:
     """Return the command that lists a job's folder, if a node keeps it."""
     if not (folders := client.call(Ops.list_job_folders(job_id))["items"]):
         return None
-    until = _time(min(folder["expires_at"] for folder in folders))
+    first = min(folders, key=lambda folder: folder["expires_at"])
+    if "{until}" in (terms := first.get("terms", "until {until}")):
+        terms = terms.replace("{until}", _time(first["expires_at"]))
     task = f" --task {folders[0]['task']}" if folders[0]["task"] else ""
-    kept = f"The job's folder is kept until {until}. To see its files:"
-    in_workspace = client.call(Ops.get_job(job_id))["spec"].get("workspace")
     return Advice(
-        "To see the workspace's files:" if in_workspace else kept,
+        f"The job's folder is kept {terms}. To see its files:",
         f"jobctl job files {hinted_id(client, job_id)} --folder{task}",
     )
 

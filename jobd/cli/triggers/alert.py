@@ -9,14 +9,15 @@ from typing import Any, Final
 
 import click
 
-from actors.errors import JobdError
+from actors.errors import JobdError, PreconditionFailed
 from actors.model.ids import own_secret
+from jobd.api.base.failure import may_be_done
 from jobd.cli.base.client import Client
 from jobd.cli.base.complete import ALERT
 from jobd.cli.base.drawing.layout import Column
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.kind_group import KindGroup
-from jobd.cli.base.output import note, output_option, print_items, print_one
+from jobd.cli.base.output import output_option, print_items, print_one
 from jobd.cli.base.remarks import say_changed
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.triggers.hook import delete_hook, has_own_secret, last_delivery, send_test
@@ -55,20 +56,36 @@ def add_alert(session: Session, name: str, url: str) -> None:
     """
     url = (sys.stdin.read() if url == "-" else url).strip()
     _check(url)
-    client, to = session.client, {"secret": own_secret(name)}
+    client = session.client
     stored = client.find(Ops.get_hook(name))
     if stored is not None and not has_own_secret(stored):
         remedy = f"Choose another name, or run `jobctl hook delete {name}` first."
         raise Failure(f"there already is a hook {name}", remedy=remedy, exit_code=USAGE)
-    client.call(Ops.put_secret(to["secret"], body=url.encode()))
     if stored is None:
-        try:
-            client.call(Ops.put_hook(name, body=json.dumps({"alert": {"to": to}}).encode()))
-        except JobdError:
-            note(f"the URL stays stored; to remove it, run `jobctl secret delete {to['secret']}`")
-            raise
+        _create(client, name, url)
+    else:
+        client.call(Ops.put_secret(own_secret(name), body=url.encode()))
     say_changed(f"hook/{name}", "created" if stored is None else "updated")
     send_test(session, name)
+
+
+def _create(client: Client, name: str, url: str) -> None:
+    secret = own_secret(name)
+    try:
+        client.call(Ops.put_secret(secret, body=url.encode()).only_if(is_new=True))
+    except PreconditionFailed:
+        raise Failure(
+            f"the secret {secret}, in which this alert would store its URL, already exists",
+            remedy=f"Choose another name, or run `jobctl secret delete {secret}` first.",
+            exit_code=USAGE,
+        ) from None
+    hook = json.dumps({"alert": {"to": {"secret": secret}}}).encode()
+    try:
+        client.call(Ops.put_hook(name, body=hook).only_if(is_new=True))
+    except JobdError as error:
+        if not may_be_done(error):
+            client.call(Ops.delete_secret(secret))
+        raise
 
 
 @alert.command("list")

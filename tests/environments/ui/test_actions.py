@@ -102,6 +102,7 @@ def test_a_schedule_is_backfilled_and_edited_without_losing_anothers_change(tab:
     tab.sees(f"-H 'If-Match: \"{node.call('GET', '/schedules/nightly')['revision']}\"'")
     tab.button("Save").click()
     tab.sees("Saved")
+    tab.write(spec("mine again"))
     yaml = {"Content-Type": "application/yaml"}
     node.call("PUT", "/schedules/nightly", spec("theirs").replace("0 2", "0 3").encode(), yaml)
     tab.sees("0 3 * * *")

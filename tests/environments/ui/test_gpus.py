@@ -42,6 +42,9 @@ def test_the_form_of_a_job_offers_a_gpu(memory_tab):
     memory_tab.log_in("/jobs/new")
     memory_tab.main.get_by_label("GPUs", exact=True).fill("1")
     expect(memory_tab.editor).to_contain_text("gpu: 1")
+    memory_tab.main.get_by_label("GPUs", exact=True).fill("0")
+    expect(memory_tab.editor).to_contain_text("gpu: null")
+    memory_tab.sees("The cluster can run this job")
 
 
 def test_jobs_that_wait_for_a_gpu_are_listed(memory_tab):

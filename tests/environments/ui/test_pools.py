@@ -108,7 +108,7 @@ def test_a_job_runs_only_once_its_pool_has_started_it(memory_tab, monkeypatch):
     report()
     expect(tab.row("train")).to_contain_text("● running")
     report(problem="credential")
-    expect(tab.row("train")).to_contain_text("◔ unknown")
+    expect(tab.row("train")).to_contain_text("○ handed to pool big")
     tab.page.goto("/")
     warning = tab.main.get_by_role("listitem", name="big")
     expect(warning).to_contain_text("✘ unavailable Ray rejects the token")

@@ -83,7 +83,7 @@ def test_a_prune_deletes_a_checkpoint_only_by_name(node, client, jobctl):
     assert any(job.id in line and "prune --checkpoint" in line for line in listed)
     jobctl("node", "prune", job.node, "--checkpoint", job.id, code=0)
     assert not node.checkpoint(job.id).exists()
-    with pytest.raises(Conflict, match=r"deleted on .* by `jobctl node prune`"):
+    with pytest.raises(Conflict, match=r"deleted on .* on request"):
         client.retry(job, resume=True)
 
 

@@ -11,11 +11,20 @@ from actors.model.codec import encode
 from actors.model.health import HealthFinding, HealthRecord
 
 
-def test_a_refused_alert_names_the_secret_that_holds_its_url(jobctl, served, monkeypatch):
+def test_a_refused_alert_leaves_no_secret(jobctl, served, monkeypatch):
     monkeypatch.setattr("actors.limits.ALERT_DESTINATIONS", 0)
-    refused = jobctl("alert", "add", "phone", "json://127.0.0.1")
-    assert refused.code and "`jobctl secret delete alert-phone`" in refused.err
-    assert [each["name"] for each in served.api("GET", "/secrets").json["items"]] == ["alert-phone"]
+    assert jobctl("alert", "add", "phone", "json://127.0.0.1").code
+    assert not _secrets(served)
+
+
+def test_a_new_alert_replaces_no_secret(jobctl, served):
+    octets = {"Content-Type": "application/octet-stream"}
+    served.api("PUT", "/secrets/alert-phone", b"precious", headers=octets)
+    before = served.api("GET", "/secrets").json["items"]
+    refused = jobctl("alert", "add", "phone", "json://127.0.0.1", code=64)
+    assert "`jobctl secret delete alert-phone`" in refused.err
+    assert served.api("GET", "/secrets").json["items"] == before
+    assert not served.api("GET", "/hooks").json["items"]
 
 
 def _add(served, name, secret):

@@ -113,6 +113,24 @@ def test_simulate_says_what_a_job_would_wait_for(
     jobctl("gpu", "simulate", "-f", str(spec), "--gpu", "1", code=64)
 
 
+@pytest.mark.parametrize(
+    ("cards", "cause"),
+    [
+        ([{"state": "yielding", "reason": "paused"}], "GPU 0 of n1 is yielding: paused"),
+        ([{"foreign_bytes": 20 * GIB}], "GPU 0 of n1 has 20 GiB in use by other programs"),
+        ([{"state": "yielding"}, {}], ""),
+    ],
+)
+def test_a_job_names_the_cause_if_no_job_has_its_gpus(served, jobctl, cards, cause):
+    served.node.cards = tuple(card(index, 24, **each) for index, each in enumerate(cards))
+    job = jobctl("job", "create", "waits", "--gpu", "1", "--", "train").text.strip()
+    (listed,) = served.api("GET", "/jobs").json["items"]
+    sentence = f"queued while {cause}" if cause else "queued (needs a GPU)"
+    assert listed["sentence"] == served.api("GET", f"/jobs/{job}").json["sentence"] == sentence
+    told = jobctl("job", "why", "waits").text
+    assert (f"no GPU is available right now: {cause}" in told) == bool(cause)
+
+
 def test_why_names_the_holder_and_the_end_of_its_time(
     served: Facade, jobctl: InProcess, job: str
 ) -> None:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
-
 import pytest
+from msgspec.structs import asdict
 
 from actors.core.store.txn import Txn
 from actors.errors import Conflict
@@ -12,6 +11,8 @@ from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.keeping import FOREVER_MS, Keep
 from actors.model.level import Level
+from jobd.api.view_builders.kept import _terms
+from jobd.api.views.job_views import KeptView
 from jobd.cli.jobs.job_keep import kept_facts
 from jobd.cli.jobs.list_screen import kept_mark
 from jobd.client import Client
@@ -138,11 +139,11 @@ def test_the_row_of_several_jobs_has_no_mark():
     assert not kept_mark({"is_kept": True, "definition": "schedule/etl", "jobs": 2})
 
 
-def test_the_newest_artifacts_are_shown_without_a_date():
-    part = {"kind": "artifacts", "nodes": [], "until": "2027-01-08T00:00:00Z", "is_newest": True}
-    assert (
-        "until a later success has artifacts"
-        in kept_facts(SimpleNamespace(node_name=str), {"kept": [part]})["Kept"]
+def test_the_newest_artifacts_are_shown_without_a_date(served):
+    newest = KeptView("artifacts", [], "2027-01-08T00:00:00Z", stays_longer=True, is_newest=True)
+    part = asdict(newest) | {"terms": _terms(served.node.gateway.view, newest)}
+    assert kept_facts({"kept": [part]})["Kept"] == (
+        "artifacts until a later success has artifacts, and then while there is room"
     )
 
 

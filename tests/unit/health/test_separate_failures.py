@@ -15,6 +15,7 @@ from actors.model import keys
 from actors.model.cause import Cause
 from actors.model.codec import encode
 from actors.model.spec import Retry
+from actors.model.target import Target
 from actors.model.topic import Batch
 from jobd.api.view_builders.health import health_view
 from tests.unit.health.orders import SHIP, Orders
@@ -43,6 +44,15 @@ def test_a_success_hides_no_failure_of_a_trigger_that_was_run_by_hand() -> None:
         world.end_with(world.start(Cause("request", SHIP)), code)
     world.look(SHIP)
     assert world.text() == "Trigger ship failed on pc: exit code 3."
+
+
+def test_a_saved_job_is_not_called_a_trigger() -> None:
+    world = Orders()
+    saved = replace(world.state.get(SHIP).record, events=None, target=Target("job", "ship"))
+    world.commit(Txn((), ((SHIP, encode(saved)),)))
+    world.end_with(world.start(Cause("request", SHIP)), 3)
+    world.look(SHIP)
+    assert world.text() == "Saved job ship failed on pc: exit code 3."
 
 
 def test_failures_add_up_until_the_message_is_sent() -> None:

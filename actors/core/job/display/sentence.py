@@ -30,6 +30,7 @@ from actors.model.ids import short_id
 from actors.model.job import TERMINAL, Job
 from actors.model.spec import JobSpec
 
+NEEDS_GPU: Final = " (needs a GPU)"  # it may be waiting for a slot instead
 _TASKS_SEARCHED: Final = 16  # a list has a sentence for each of its jobs
 
 
@@ -143,7 +144,7 @@ def _for_what(view: View, job: Job, spec: JobSpec) -> str:
     if volume is not None and volume.matters(view, spec):
         return f" for {volume.text(view)} (`--node` chooses another)"
     if spec.gpu is not None:
-        return " (needs a GPU)"  # it may be waiting for a slot instead
+        return NEEDS_GPU
     return f" for node {name_of(view, spec.placement.node)}" if spec.placement.node else ""
 
 

@@ -90,7 +90,7 @@ function useSender<Result>() {
           }),
         );
       } catch (error) {
-        if (commands.length === 1 || !(error instanceof Problem)) throw error;
+        if (commands.length === 1 || command.isNeeded || !(error instanceof Problem)) throw error;
         problems.push(error);
         if (!error.status) break;
       }
@@ -130,12 +130,18 @@ export interface FormProps<Result> extends Outcome<Result> {
   beside?: ReactNode;
   showShell?: boolean;
   destructive?: boolean;
+  /** Whether it makes sense to send the same contents again, as for a query. */
+  isRepeatable?: boolean;
   /** The fields among the children. Each shows the problems that the node finds in its value. */
   fields?: Field[];
   /** A dialog that asks first, because the commands overwrite something. */
   question?: Pick<Props<Result, never>, "title" | "note" | "context">;
   children?: ReactNode;
 }
+
+/** A save changes the revision in the headers, but not what the user has entered. */
+const contentsOf = (commands: Command[]) =>
+  JSON.stringify(commands.map(({ method, path, body }) => [method, path, body]));
 
 export function CommandForm<Result>({
   label,
@@ -146,30 +152,44 @@ export function CommandForm<Result>({
   beside,
   showShell,
   destructive,
+  isRepeatable,
   fields = [],
   question,
   children,
 }: FormProps<Result>) {
   const go = useGo();
   const sendAll = useSender<Result>();
-  const { mutate, error, isPending } = useMutation({ mutationFn: sendAll });
+  const { mutate, error, isPending, variables } = useMutation({ mutationFn: sendAll });
+  // The form stays sent until its contents change, because the next page may take a while.
+  const contents = contentsOf(commands);
+  const [sent, setSent] = useState<string>();
+  if (sent !== undefined && sent !== contents) setSent(undefined);
+  const isReady = commands.length > 0 && !isPending && sent === undefined;
 
   function submit(event: SubmitEvent) {
     event.preventDefault();
+    if (!isReady) return;
     if (question) {
-      const action = { ...question, label, scopes, goTo, onDone, command: () => commands };
-      return opened.set({ action: { ...action, destructive: true }, values: {} });
+      const confirmed = (result: Result) => (setSent(contents), onDone?.(result));
+      const action = { ...question, label, scopes, goTo, onDone: confirmed };
+      const asked = { ...action, command: () => commands, destructive: true };
+      return opened.set({ action: asked, values: {} });
     }
-    // Unlike those of the mutation, this callback is dropped if the form is left meanwhile.
+    setSent(contents);
+    // Unlike those of the mutation, these callbacks are dropped if the form is left meanwhile.
     mutate(commands, {
+      onError: () => setSent(undefined),
       onSuccess(result) {
+        if (isRepeatable) setSent(undefined);
         if (goTo) go(goTo(result));
         else refreshAll();
         onDone?.(result);
       },
     });
   }
-  const { byInput, rest } = problemsOfInputs(error, fields);
+  // The problems of fields stay while they are corrected, one after another.
+  const isOutdated = !fields.length && variables && contentsOf(variables) !== contents;
+  const { byInput, rest } = problemsOfInputs(isOutdated ? null : error, fields);
   return (
     <form className="stack" onSubmit={submit}>
       <InputProblems value={byInput}>{children}</InputProblems>
@@ -178,7 +198,7 @@ export function CommandForm<Result>({
         <ScopedButton
           scopes={scopes}
           className={classOf({ main: true, destructive })}
-          disabled={isPending || !commands.length}
+          disabled={!isReady}
         >
           {label}
         </ScopedButton>

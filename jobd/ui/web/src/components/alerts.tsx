@@ -1,24 +1,44 @@
 // Alerts are hooks that send a message when work breaks.
 
 import { pageOf } from "@/lib/address";
-import { send } from "@/lib/api";
 import { conditional, putSecret, putSpec, verb } from "@/lib/command";
+import { useWholeList } from "@/lib/queries";
+import type { HookDetail } from "@/lib/schema";
+import { useMissingScope } from "@/lib/session";
 import { toYaml } from "@/lib/yaml";
 import { Action } from "./action";
 
 /** As for `jobctl alert add`, an alert's URL is in the secret with this prefix. */
 const OWN_SECRET = "alert-";
+const NAME = /^[a-z0-9][a-z0-9._-]{0,56}$/;
 
-const alertOf = (secret: { name: string }) => secret.name.slice(OWN_SECRET.length);
+const URL_FIELD = {
+  label: "URL",
+  help: "An Apprise URL, which is stored as a secret. For Telegram, use tgram://BOT_TOKEN/CHAT_ID.",
+  placeholder: "ntfys://ntfy.example.org/jobs",
+  required: true,
+};
+
+function putUrl(name: string, url: string) {
+  if (url && !url.includes("://")) throw new Error("The URL has no scheme, such as ntfys://.");
+  return { ...putSecret(OWN_SECRET + name, url.trim()), isNeeded: true };
+}
 
 /** `taken` has the names of all hooks. */
 export function NewAlert({ taken }: { taken: string[] }) {
+  const secrets = useWholeList("/secrets", {}, { enabled: !useMissingScope(["admin"]) }).data;
   function commands({ name, url }: { name: string; url: string }) {
-    if (taken.includes(name)) throw new Error(`There already is a hook ${name}.`);
-    if (url && !url.includes("://")) throw new Error("The URL has no scheme, such as ntfys://.");
     const secret = OWN_SECRET + name;
-    const hook = putSpec("hook", name, toYaml({ alert: { to: { secret } } }));
-    return [putSecret(secret, url.trim()), conditional(hook)];
+    if (name && !NAME.test(name))
+      throw new Error(
+        "The name of an alert has up to 57 lowercase letters, digits, dots, dashes and underscores, as in my-phone.",
+      );
+    if (taken.includes(name)) throw new Error(`There already is a hook ${name}.`);
+    if (secrets?.some((each) => each.name === secret))
+      throw new Error(`This alert would replace the secret ${secret}. Choose another name.`);
+    const hook = conditional(putSpec("hook", name, toYaml({ alert: { to: { secret } } })));
+    const put = conditional(putUrl(name, url));
+    return [put, { ...hook, isNeeded: true }, verb("hook", "test", name)];
   }
   return (
     <Action
@@ -26,19 +46,26 @@ export function NewAlert({ taken }: { taken: string[] }) {
       title="Add alert"
       note="You get a test message now, and later a message whenever work breaks or recovers."
       scopes={["admin", "write"]}
-      fields={{
-        name: { label: "Name", placeholder: "phone", required: true },
-        url: {
-          label: "URL",
-          help: "An Apprise URL, which is stored as a secret. For Telegram, use tgram://BOT_TOKEN/CHAT_ID.",
-          placeholder: "ntfys://ntfy.example.org/jobs",
-          required: true,
-        },
-      }}
+      fields={{ name: { label: "Name", placeholder: "phone", required: true }, url: URL_FIELD }}
       command={commands}
-      goTo={(secret: { name: string }) => pageOf("hook", alertOf(secret))}
-      onDone={(secret) => void send(verb("hook", "test", alertOf(secret)))}
+      goTo={(secret: { name: string }) => pageOf("hook", secret.name.slice(OWN_SECRET.length))}
     />
+  );
+}
+
+export function ChangeUrl({ name, spec }: HookDetail) {
+  const { alert } = spec as { alert?: { to?: { secret?: string } } };
+  return (
+    alert?.to?.secret === OWN_SECRET + name && (
+      <Action
+        label="Change URL"
+        title={`Change the URL of ${name}`}
+        note={`This replaces the secret ${OWN_SECRET + name}, and sends a test message.`}
+        scopes={["admin", "write"]}
+        fields={{ url: URL_FIELD }}
+        command={({ url }) => [putUrl(name, url), verb("hook", "test", name)]}
+      />
+    )
   );
 }
 

@@ -1,5 +1,6 @@
 import { useEffect, useRef, type ReactNode } from "react";
 import { createPortal } from "react-dom";
+import { isSecondClick } from "@/lib/double-click";
 
 /** A modal dialog that is open for as long as it is rendered, so `onClose` may decline. */
 export function Dialog({
@@ -20,7 +21,7 @@ export function Dialog({
   // A page can't always prevent the browser from closing a dialog, but it can open it again.
   function closed() {
     dialog.current?.showModal();
-    onClose();
+    if (!isSecondClick()) onClose();
   }
   return createPortal(
     <dialog ref={dialog} aria-label={label} closedby="any" onClose={closed}>

@@ -101,6 +101,18 @@ export function Time({ at }: { at?: string | number | null }) {
   );
 }
 
+/** The node's statement of how long something is kept, with its time in the viewer's style. */
+export function Terms({ terms = "", until }: { terms?: string; until: string | null }) {
+  const [before, after] = terms.split("{until}");
+  return (
+    <>
+      {before}
+      {after !== undefined && until && <time dateTime={until}>{stamp(until)}</time>}
+      {after}
+    </>
+  );
+}
+
 /** The time between two moments. Without an end it counts on. */
 export function Elapsed({ from, to }: { from?: string | null; to?: string | null }) {
   return useClock((now) => {

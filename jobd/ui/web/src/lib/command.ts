@@ -9,6 +9,8 @@ export interface Command extends Call {
   file?: string;
   /** What jobctl reads instead of the body. */
   input?: string;
+  /** Whether the commands after it are sent only if it succeeds. */
+  isNeeded?: boolean;
 }
 
 const quote = (word: string) =>
@@ -79,6 +81,12 @@ export function resumeJob(id: string, spec?: string): Command {
     path: url("/jobs", { resume: id }),
     jobctl: [...retry.jobctl, "-f", "-"],
   };
+}
+
+/** Submit a corrected spec as a retry of a job, so that its success deals with that failure. */
+export function correctJob(id: string, spec: string, resumes?: string): Command {
+  const path = url("/jobs", { retry_of: id, resume: resumes });
+  return { ...submitJob(spec), path, jobctl: ["api", "POST", path, "--data", "@-"] };
 }
 
 // `jobctl apply` would also need a name in the spec, and can't check a revision.

@@ -61,6 +61,14 @@ export function useDraft(subject: string, stored: string, revision = 0, initialN
   // After a save, the node may format the text differently.
   if (revision === base.revision && stored !== base.stored) setBase({ revision, stored });
   const isUnsaved = text !== clean.text || name !== clean.name;
+  function discard() {
+    setContent(original);
+    setClean({ ...original, isSaved: false });
+    setBase({ revision, stored });
+    setDiscards(discards + 1);
+  }
+  // An untouched editor follows the node.
+  if (!isUnsaved && revision > base.revision && stored !== base.stored) discard();
 
   useEffect(() => {
     if (!isUnsaved) return dropDraft(subject);
@@ -95,12 +103,7 @@ export function useDraft(subject: string, stored: string, revision = 0, initialN
       setClean({ text, name, isSaved: true });
       setBase({ revision, stored: text });
     },
-    discard() {
-      setContent(original);
-      setClean({ ...original, isSaved: false });
-      setBase({ revision, stored });
-      setDiscards(discards + 1);
-    },
+    discard,
   };
 }
 

@@ -13,11 +13,10 @@ import { count, UNKNOWN, words } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { BroadcastDetail, NodeResult } from "@/lib/schema";
 
-function answerOf({ state, output, output_omitted, detail, reason }: NodeResult) {
-  if (state !== "ok") return detail || words(reason ?? "");
-  return output_omitted
-    ? "The output is too large to show here. Open the job to see it."
-    : JSON.stringify(output);
+function answerOf({ output, output_omitted, last_line, detail, reason }: NodeResult) {
+  if (output_omitted) return "The output is too large to show here. Open the job to see it.";
+  if (last_line) return `(log) ${last_line}`;
+  return output === null ? detail || words(reason ?? "") : JSON.stringify(output);
 }
 
 function Nodes({ ok, failed, missing, pending }: BroadcastDetail) {
@@ -83,9 +82,11 @@ function Progress(broadcast: BroadcastDetail) {
         }}
       />
       <Nodes {...broadcast} />
-      <Section title={succeeded ? "Result" : "Partial result"}>
-        <Json value={succeeded ? broadcast.result : broadcast.partial_result} />
-      </Section>
+      {!broadcast.is_empty && (
+        <Section title={succeeded ? "Result" : "Partial result"}>
+          <Json value={succeeded ? broadcast.result : broadcast.partial_result} />
+        </Section>
+      )}
     </Page>
   );
 }

@@ -72,9 +72,10 @@ function tolerance({ reachable, quorums }: ClusterView) {
   return `The cluster cannot tolerate the loss of ${quorums.tolerates ? "another" : "a"} voter.`;
 }
 
-function summary(cluster: ClusterView) {
-  const { mode, members } = cluster;
-  if (mode === "solo") return "This node runs on its own.";
+function Summary(cluster: ClusterView) {
+  const { members } = cluster;
+  // A worker that is away is no member.
+  if (useApi("/nodes").data?.items.length === 1) return "This node runs on its own.";
   const alive = members.filter((member) => member.alive).length;
   return `${alive} of ${count(members.length, "member")} up. ${tolerance(cluster)}`;
 }
@@ -82,7 +83,11 @@ function summary(cluster: ClusterView) {
 export default function Cluster() {
   const source = useApi("/cluster", {}, { everyMs: 1000 });
   return (
-    <Page title="Cluster" summary={source.data && summary(source.data)} actions={<AddNode />}>
+    <Page
+      title="Cluster"
+      summary={source.data && <Summary {...source.data} />}
+      actions={<AddNode />}
+    >
       {source.data?.warning && (
         <div className="notice ask">
           <p>{prose(source.data.warning)}</p>

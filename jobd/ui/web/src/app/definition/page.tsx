@@ -1,6 +1,6 @@
 "use client";
 
-import { Delete } from "@/components/action";
+import { ButtonTo, Delete } from "@/components/action";
 import { canResume, Pause } from "@/components/definition/pause";
 import { Start } from "@/components/definition/start";
 import { DefinitionState, LatestResults } from "@/components/definition/state";
@@ -11,7 +11,7 @@ import { reactionFacts } from "@/components/reaction";
 import { serverFacts } from "@/components/server";
 import { prose, Time, Value } from "@/components/text";
 import { LeftRecords, streamFacts } from "@/components/topic/consumer";
-import { useParams } from "@/lib/address";
+import { pageOf, useParams } from "@/lib/address";
 import { API } from "@/lib/api";
 import { nounOf, workOf } from "@/lib/definitions";
 import { pairs } from "@/lib/format";
@@ -20,6 +20,16 @@ import type { DefinitionDetail, ScheduleView, TriggerView } from "@/lib/schema";
 import { Backfill } from "./backfill";
 import { Notices } from "./notices";
 import { isEditable, Views } from "./views";
+
+function OpenRuns({ pipeline }: { pipeline: string }) {
+  const runs = useApi("/runs", { pipeline, state: ["pending", "running"], limit: 5 }).data;
+  return runs?.items.map(({ id, gates }) => (
+    <p key={id} className="ask">
+      Its <Subject of={`run/${id}`} /> {gates?.length ? "waits for approval" : "has not finished"},
+      and continues unless you cancel it.
+    </p>
+  ));
+}
 
 function Actions(definition: DefinitionDetail) {
   const { name, kind, starts, schedule, trigger } = definition;
@@ -35,12 +45,23 @@ function Actions(definition: DefinitionDetail) {
       {likely}
       <More>
         {other}
+        {isEditable(definition) && (
+          <ButtonTo href={pageOf(kind, name, { tab: "definition" })} scopes={["write"]}>
+            Edit
+          </ButtonTo>
+        )}
         {schedule && <Backfill name={name} />}
         <Delete
           noun={kind}
           name={name}
           title={`Delete ${nounOf(definition)} ${name}`}
-          context={trigger?.stream && <LeftRecords {...trigger.stream} />}
+          context={
+            kind === "pipeline" ? (
+              <OpenRuns pipeline={name} />
+            ) : (
+              trigger?.stream && <LeftRecords {...trigger.stream} />
+            )
+          }
         />
       </More>
     </>

@@ -1,7 +1,7 @@
 "use client";
 
 import { Action, Delete } from "@/components/action";
-import { SendTest } from "@/components/alerts";
+import { ChangeUrl, SendTest } from "@/components/alerts";
 import { Definition } from "@/components/definition/editor";
 import { EventFeed } from "@/components/events";
 import { Empty, SpecWarnings } from "@/components/feedback";
@@ -16,7 +16,7 @@ import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
 import type { Command } from "@/lib/command";
 import { duration } from "@/lib/format";
-import { useApi, useList } from "@/lib/queries";
+import { rowsOf, useApi, useWholeList } from "@/lib/queries";
 import type { DeliveryView } from "@/lib/schema";
 import { toYaml } from "@/lib/yaml";
 
@@ -27,10 +27,11 @@ const redeliver = (name: string, id: string): Command => ({
 });
 
 function Deliveries({ name }: { name: string }) {
+  const deliveries = useWholeList("/hooks/{name}/deliveries", { name });
   return (
     <ListTable<DeliveryView>
       label="Deliveries"
-      list={useList("/hooks/{name}/deliveries", { name })}
+      list={rowsOf(deliveries, (rows) => rows.toReversed())}
       keyOf={(row) => row.id}
       empty={<Empty>This hook has not sent anything yet.</Empty>}
       columns={[
@@ -90,6 +91,7 @@ export default function Hook() {
             <>
               {!hook.starts && <SendTest name={name} />}
               <More>
+                <ChangeUrl {...hook} />
                 <Delete noun="hook" name={name} />
               </More>
             </>

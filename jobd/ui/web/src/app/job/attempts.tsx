@@ -1,5 +1,5 @@
 import { Empty } from "@/components/feedback";
-import { IfStartedInPool } from "@/components/job/state";
+import { JobState } from "@/components/job/state";
 import { State } from "@/components/state";
 import { linkColumn, ListTable, numberColumn, timeColumn } from "@/components/table";
 import { Elapsed, useNodeName, Value } from "@/components/text";
@@ -10,13 +10,8 @@ import { useList } from "@/lib/queries";
 import type { AttemptView, JobView } from "@/lib/schema";
 
 function AttemptState({ job, attempt }: { job: JobView; attempt: AttemptView }) {
-  const state = <State state={attempt.outcome} />;
-  if (!job.pool || attempt.outcome !== "running") return state;
-  return (
-    <IfStartedInPool name={job.pool} job={job.id} task={attempt.task} attempts={1}>
-      {state}
-    </IfStartedInPool>
-  );
+  if (!job.pool || attempt.outcome !== "running") return <State state={attempt.outcome} />;
+  return job.tasks > 1 ? <State state="pending">handed to pool</State> : <JobState job={job} />;
 }
 
 export function Attempts({ job }: { job: JobView }) {

@@ -2,7 +2,7 @@
 
 import { Empty, Loaded } from "@/components/feedback";
 import { Choice } from "@/components/filters";
-import { Snippet, Time } from "@/components/text";
+import { Snippet, Terms } from "@/components/text";
 import { useParams } from "@/lib/address";
 import { url } from "@/lib/api";
 import { asJobctl } from "@/lib/command";
@@ -65,8 +65,8 @@ function KeptFolder({ id }: { id: string }) {
   return (
     <>
       <p>
-        The node still has the job&apos;s working directory, and may delete it{" "}
-        <Time at={folder.expires_at} />. To download it:
+        The node keeps the job&apos;s working directory{" "}
+        <Terms terms={folder.terms} until={folder.expires_at} />. To download it:
       </p>
       <Snippet text={asJobctl({ path: "", jobctl: ["job", "download", id, "--folder"] })} />
     </>

@@ -3,7 +3,7 @@
 import type { ReactNode } from "react";
 import { Action } from "@/components/action";
 import { Facts } from "@/components/page";
-import { Time, useNodeName } from "@/components/text";
+import { Terms } from "@/components/text";
 import { json, url } from "@/lib/api";
 import { verb } from "@/lib/command";
 import { displayName } from "@/lib/format";
@@ -22,28 +22,9 @@ export function deletedFacts(job: JobDetail) {
 }
 
 export function Retention({ job }: { job: JobDetail }) {
-  const nodeName = useNodeName();
   const facts: Record<string, ReactNode> = {};
-  for (const part of withOutput(job.kept, job.output_kept)) {
-    const { kind, until, stays_longer, caches = [] } = part;
-    const nodes = part.nodes.filter((node) => !caches.includes(node));
-    facts[`${capitalized(kind)} kept`] = (
-      <>
-        {nodes.length > 0 && `on ${nodes.map(nodeName).join(", ")}, `}
-        {until && part.is_newest ? (
-          "until a later success has artifacts, and then while there is room"
-        ) : until ? (
-          <>
-            {stays_longer ? "while there is room; the promise ends" : "to be deleted"}{" "}
-            <Time at={until} />
-          </>
-        ) : (
-          "until you delete the job"
-        )}
-        {caches.length > 0 && `; the cache on ${caches.map(nodeName).join(", ")} may go earlier`}
-      </>
-    );
-  }
+  for (const part of withOutput(job.kept, job.output_kept))
+    facts[`${capitalized(part.kind)} kept`] = <Terms {...part} />;
   return <Facts facts={{ ...facts, "Kept within": job.result_limits?.join("; ") }} />;
 }
 

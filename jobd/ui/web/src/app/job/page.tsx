@@ -1,6 +1,6 @@
 "use client";
 
-import { Action, ButtonTo, Delete } from "@/components/action";
+import { ButtonTo, Delete } from "@/components/action";
 import { History } from "@/components/events";
 import { Loaded } from "@/components/feedback";
 import { Follow } from "@/components/job/follow";
@@ -18,7 +18,7 @@ import { Elapsed, Id, Snippet, Time, useNodeName, Value } from "@/components/tex
 import { RecordsLink } from "@/components/topic/consumer";
 import { JobTrend } from "@/components/trend";
 import { hasPage, pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
-import { removeKept, verb } from "@/lib/command";
+import { removeKept } from "@/lib/command";
 import { bytes, displayName, duration, pairs, tally } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
@@ -69,13 +69,6 @@ function Actions({ job }: { job: JobDetail }) {
   return (
     <Steering job={job} main={<Follow id={id} main={!job.held} />}>
       {change}
-      <Action
-        label="Cancel"
-        destructive
-        title={`Cancel job ${name}`}
-        scopes={["run"]}
-        command={() => verb("job", "cancel", id)}
-      />
     </Steering>
   );
 }

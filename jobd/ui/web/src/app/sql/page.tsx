@@ -67,6 +67,7 @@ export default function Sql() {
         commands={[
           { method: "POST", path: "/query", ...json({ sql }), jobctl: ["sql", "--", sql] },
         ]}
+        isRepeatable
         onDone={done}
         beside={
           <>

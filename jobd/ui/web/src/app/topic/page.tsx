@@ -122,6 +122,16 @@ function Damage({ partitions }: TopicDetail) {
   );
 }
 
+function Readers({ topic }: { topic: string }) {
+  const groups = useApi("/streams/{topic}/groups", { topic }, { live: false }).data?.items ?? [];
+  return groups.map(({ name, trigger, lag_records }) => (
+    <p key={name} className="ask">
+      The {trigger ? `trigger ${trigger}` : `group ${name}`} reads this topic
+      {lag_records ? `, and has not processed ${count(lag_records, "record")}` : ""}.
+    </p>
+  ));
+}
+
 export default function Topic() {
   const { name = "" } = useParams();
   return (
@@ -140,6 +150,7 @@ export default function Topic() {
                   destructive
                   title={`Delete topic ${name} and ${topic.unavailable ? "its records" : count(topic.records, "record")}`}
                   note={IRREVERSIBLE}
+                  context={<Readers topic={name} />}
                   scopes={["write"]}
                   command={() => remove("stream", name)}
                   goTo={() => "/topics"}

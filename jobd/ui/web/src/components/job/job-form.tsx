@@ -1,11 +1,19 @@
 // The editor of a new job's spec. Its button runs the job, or saves it if it has a lasting trigger.
 
 import { pageOf } from "@/lib/address";
-import { conditional, putSpec, replaceDefinition, resumeJob, submitJob } from "@/lib/command";
+import {
+  conditional,
+  correctJob,
+  putSpec,
+  replaceDefinition,
+  resumeJob,
+  submitJob,
+} from "@/lib/command";
 import { nounOf } from "@/lib/definitions";
 import { useDraft } from "@/lib/draft";
 import { useApi } from "@/lib/queries";
-import type { Accepted, DefinitionView, Plan } from "@/lib/schema";
+import type { Accepted, DefinitionView, JobView, Plan } from "@/lib/schema";
+import { readSpec } from "@/lib/spec-text";
 import { definedBy, withoutTrigger, type Defined } from "@/lib/spec-trigger";
 import { Action, CommandForm, type FormProps } from "../action";
 import { Owner } from "../definition/owner";
@@ -18,12 +26,17 @@ import { SpecPreview } from "./spec-preview";
 
 const pageOfJob = ({ id }: Accepted) => pageOf("job", id);
 
-const running = (spec: string, resumes?: string): FormProps<Accepted> => ({
-  label: resumes ? "Resume job" : "Run job",
-  scopes: ["run"],
-  commands: [resumes ? resumeJob(resumes, spec) : submitJob(spec)],
-  goTo: pageOfJob,
-});
+function running(spec: string, resumes?: string, failed?: JobView): FormProps<Accepted> {
+  const plain = resumes ? resumeJob(resumes, spec) : submitJob(spec);
+  // Under another name, the spec was only the model for other work.
+  const corrects = failed && failed.name === readSpec(spec)?.name;
+  return {
+    label: resumes ? "Resume job" : "Run job",
+    scopes: ["run"],
+    commands: [corrects ? correctJob(failed.id, spec, resumes) : plain],
+    goTo: pageOfJob,
+  };
+}
 
 const askToReplace = (existing: DefinitionView) => ({
   title: `Replace ${nounOf(existing)} ${existing.name}`,
@@ -75,9 +88,11 @@ interface Props {
   initial: string;
   /** The job whose checkpoint the new job takes over. */
   resumes?: string;
+  /** The failed job from which the spec comes. */
+  failed?: JobView;
 }
 
-export function JobForm({ subject, initial, resumes }: Props) {
+export function JobForm({ subject, initial, resumes, failed }: Props) {
   const draft = useDraft(subject, initial);
   const check = useCheck<Plan>("/jobs/plan", draft.text);
   // The node refuses to resume with a trigger.
@@ -95,7 +110,9 @@ export function JobForm({ subject, initial, resumes }: Props) {
         </Loaded>
       </div>
       <CommandForm
-        {...(defined ? saving(draft.text, defined, existing) : running(draft.text, resumes))}
+        {...(defined
+          ? saving(draft.text, defined, existing)
+          : running(draft.text, resumes, failed))}
         onDone={draft.sent}
         beside={
           <>

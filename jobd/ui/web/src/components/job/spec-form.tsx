@@ -70,9 +70,11 @@ function commonEntries(spec: Spec, pools: PoolView[], nodes: string[], hasGpus: 
     const path = key.split(".");
     const value = valueAt(spec, path);
     if (!field || Array.isArray(value) || isMapping(value)) return [];
-    const isCount = (text: string) => COUNTS.includes(key) && /^[1-9]\d*$/.test(text);
+    const isCount = (text: string) => COUNTS.includes(key) && /^(0|[1-9]\d*)$/.test(text);
+    const isNone = (text: string) => !text || (key === "resources.gpu" && text === "0");
     // Null counts as a missing key, and keeps the key's place and comment for the next value.
-    const toJson = (text: string) => (!text ? "null" : isCount(text) ? text : JSON.stringify(text));
+    const toJson = (text: string) =>
+      isNone(text) ? "null" : isCount(text) ? text : JSON.stringify(text);
     return { path, field: { ...field, initial: String(value ?? "") }, toJson };
   });
 }

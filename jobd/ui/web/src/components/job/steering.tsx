@@ -113,6 +113,13 @@ export function Steering({
         {isSteered && !job.held && <Hold {...job} />}
         {isSteered && <Update {...job} />}
         {children}
+        <Action
+          label="Cancel"
+          destructive
+          title={`Cancel job ${displayName(job)}`}
+          scopes={["run"]}
+          command={() => verb("job", "cancel", job.id)}
+        />
       </More>
     </>
   );

@@ -21,6 +21,7 @@ export default function NewJob() {
     { id: from, resume: resume ? true : undefined },
     { enabled: Boolean(from), live: false },
   );
+  const job = useApi("/jobs/{id}", { id: from }, { enabled: Boolean(from), live: false }).data;
   if (!from)
     return (
       <Page
@@ -47,6 +48,7 @@ export default function NewJob() {
             subject={`a copy of job ${shortId(from)}`}
             initial={source}
             resumes={resume && from}
+            failed={job?.state === "failed" ? job : undefined}
           />
         )}
       </Loaded>

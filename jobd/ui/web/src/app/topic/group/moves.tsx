@@ -5,6 +5,7 @@ import { Loaded } from "@/components/feedback";
 import { Section } from "@/components/page";
 import { Table } from "@/components/table";
 import { json, send, url } from "@/lib/api";
+import { useClock } from "@/lib/clock";
 import type { Command } from "@/lib/command";
 import { useDebounced } from "@/lib/debounce";
 import { number, UNKNOWN } from "@/lib/format";
@@ -13,6 +14,10 @@ import { useRead } from "@/lib/queries";
 import type { CursorMove, GroupDetail, GroupMoved } from "@/lib/schema";
 
 const OFFSETS = /^\d+=\d+(,\d+=\d+)*$/;
+const DURATION = /^(\d+(\.\d+)?[smhd])+$/;
+const UNIT_MS: Record<string, number> = { s: 1e3, m: 60e3, h: 3600e3, d: 86_400e3 };
+const CHOICES =
+  "Enter earliest, latest, a time such as 2026-12-01T09:00:00Z, a duration such as 10m, or offsets by partition such as 0=17, 1=4.";
 
 export const pathOf = ({ topic, name }: GroupDetail, action = "") =>
   url(`/streams/{topic}/groups/{name}${action}`, { topic, name });
@@ -50,24 +55,34 @@ function DryRun({ command }: { command: Command }) {
   );
 }
 
-function startOf(to: string) {
-  if (!OFFSETS.test(to)) return to;
-  const pairs = to.split(",").map((pair) => pair.split("=").map(Number));
-  return Object.fromEntries(pairs);
+function startOf(to: string, now: number) {
+  if (OFFSETS.test(to))
+    return Object.fromEntries(to.split(",").map((pair) => pair.split("=").map(Number)));
+  if (DURATION.test(to)) {
+    const parts = [...to.matchAll(/([\d.]+)(\w)/g)];
+    const ago = parts.reduce((sum, [, n, unit = ""]) => sum + Number(n) * (UNIT_MS[unit] ?? 0), 0);
+    return new Date(Math.max(0, now - ago)).toISOString();
+  }
+  if (/^(earliest$|latest$|\d{4}-\d\d-\d\d)/.test(to)) return to;
+  throw new Error(`That is not a place in the topic. ${CHOICES}`);
 }
 
 export function Reset({ group }: { group: GroupDetail }) {
-  const command = ({ to }: { to: string }): Command => ({
-    method: "PUT",
-    path: pathOf(group),
-    ...json({ start_from: startOf(to) }),
-    jobctl: ["stream", "reset", group.topic, group.name, "--to", to],
-  });
+  const now = useClock((now) => now - (now % 1000));
+  function command(values: { to: string }): Command {
+    const to = values.to.trim().replace(/\s*([=,])\s*/g, "$1");
+    return {
+      method: "PUT",
+      path: pathOf(group),
+      ...json({ start_from: startOf(to, now) }),
+      jobctl: ["stream", "reset", group.topic, group.name, "--to", to],
+    };
+  }
   return (
     <Action
       label="Reset"
       title={`Reset group ${group.name}`}
-      note="Enter earliest, latest, a time such as 2026-12-01T09:00:00Z, or offsets by partition such as 0=17,1=4."
+      note={CHOICES}
       main
       scopes={["write"]}
       fields={{ to: { label: "Reset to", initial: "earliest", required: true } }}
