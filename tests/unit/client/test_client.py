@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from actors.core.job import Ending
+from actors.core.job.task_set import advance
 from actors.core.store.txn import Txn
 from actors.errors import (
     ActorUnavailable,
@@ -40,6 +41,7 @@ from jobd.api.views.log_views import LogLine
 from jobd.client import Client, Gap
 from tests.integration.node_process import until
 from tests.unit.client.door import Door, only_zeromq
+from tests.unit.memory.node import NOW_MS
 
 SPEC = {"name": "t", "type": "command", "cmd": "true"}
 FAILED = Ending("failed", "exit", exit_code=1)
@@ -152,6 +154,15 @@ def test_a_log_is_read_and_followed(door: Door, client: Client) -> None:
     door.do(door.node.end, attempt, FAILED)
     assert list(lines) == []
     assert data_of(client.logs(job)) == b"a\n\xff\n"
+
+
+def test_the_log_of_a_fan_out_has_all_its_tasks(door, client):
+    job = client.submit(SPEC | {"tasks": 3})
+    door.do(lambda: door.node.commit(advance(door.node.gateway.view, job.id, NOW_MS)))
+    for task in (0, 2):
+        door.do(door.node.write_log, door.do(door.node.start, job.id, task), b"%d\n" % task)
+    assert data_of(client.logs(job)) == b"0\n2\n"
+    assert data_of(client.logs(job, task=2)) == b"2\n"
 
 
 @pytest.mark.slow
