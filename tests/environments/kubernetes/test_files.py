@@ -1,0 +1,72 @@
+"""What a sidecar can read of its job's container, and what that costs a quick job."""
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.core.files.work_port import ENTRIES
+from actors.core.supervisor.launch import FolderTerms, Work
+from tests.environments.kubernetes.holder import launch_of
+
+pytestmark = pytest.mark.timeout(400)
+
+KEY = "job/0/1"
+AS_ANOTHER_USER = ["/bin/start-stop-daemon", "-S", "-c1000:1000", "-nnone", "-a/bin/env", "--"]
+
+
+@pytest.fixture(scope="module")
+def changes_user(cluster):
+    """Return the container for a line, in an image whose entrypoint changes the user."""
+    cluster.derive_image("changes:test", {"Entrypoint": AS_ANOTHER_USER})
+    return lambda line: {"image": "changes:test", "entrypoint": None, "command": ("sh", "-c", line)}
+
+
+def with_artifact(directory, pattern):
+    (directory / ENTRIES).write_bytes(msgspec.msgpack.encode([]))
+    fields = {"chunks": "", "has_volume": True, "first_folder": "", "artifacts": (pattern,)}
+    return Work(directory=str(directory), **fields)
+
+
+def run(holder, line, costly_after_ms=0, **fields):
+    launch = launch_of(line, **fields)
+    pool = replace(launch.pool, folder_terms=FolderTerms(costly_after_ms))
+    return holder.end_of(holder.attach(KEY, replace(launch, pool=pool), may_start=True))
+
+
+def kept(holder):
+    top = holder.directory(KEY) / "work"
+    return {str(each.relative_to(top)) for each in top.rglob("*") if each.is_file()}
+
+
+def test_a_volume_of_the_image_and_a_file_with_an_old_time_are_kept(holder, cluster):
+    cluster.derive_image("volume:test", {"Volumes": {"/data": {}}})
+    line = "echo >/data/model; sleep 2; touch -t 200001010000 /unpacked; echo >/dev/shm/scratch"
+    assert run(holder, line, container={"image": "volume:test"}).code == 0
+    assert kept(holder) == {"jobd-container/data/model", "jobd-container/unpacked"}
+
+
+def test_a_change_of_user_costs_only_the_files_outside_the_folder(holder, changes_user):
+    line = "echo | tee /tmp/lost >/jobd/work/model; sleep 5"
+    assert run(holder, "", container=changes_user(line)).code == 0, holder.logs
+    assert kept(holder) == {"model"}
+    assert "lacks any files outside /jobd/work" in holder.notes[KEY][0]
+
+
+def test_a_job_is_stopped_if_its_artifacts_are_out_of_reach(holder, changes_user, tmp_path):
+    work = with_artifact(tmp_path, "/tmp/out")
+    end = run(holder, "", container=changes_user("sleep 600"), work=work)
+    assert (end.reason, "its artifacts would be lost" in end.detail) == ("spawn", True)
+
+
+def test_a_quick_job_costs_no_search_for_other_files(holder, tmp_path, monkeypatch):
+    calls, original = [], Sidecars.run
+
+    def counted(self, pod, arguments, **options):
+        calls.append(arguments[0])
+        return original(self, pod, arguments, **options)
+
+    monkeypatch.setattr(Sidecars, "run", counted)
+    work = with_artifact(tmp_path, "out")
+    assert run(holder, "echo | tee out other", 60_000, work=work).code == 0
+    assert calls == ["result", "list", "pack"]
