@@ -27,6 +27,7 @@ that Pod is unchanged, and reports the attempt as lost.
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -424,7 +425,10 @@ class PodAttempt:
 
     async def _expire(self, pod: Pod, end: End) -> None:
         await self._cluster.holding.confirm()
-        await self._cluster.pods.expire(pod)
+        if pod.container(SIDECAR).state.terminated:  # the kubelet would also wait for a rescue
+            await self._cluster.pods.delete(pod, math.ceil(self._launch.kill_grace_ms / 1000) or 1)
+        else:
+            await self._cluster.pods.expire(pod)
         self._ended_as = end
 
     # -- after the job has ended
