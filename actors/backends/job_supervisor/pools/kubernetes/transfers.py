@@ -153,7 +153,8 @@ class Transfers:
                 *Patterns(unmatched).unmatched(found),
                 *filter(posixpath.isabs, work.artifacts),
             ]
-            written = await self.written(pod, has_ended=True) if wanted else Written({}, None)
+            is_searched = wanted and pod.lists_written_files
+            written = await self.written(pod, has_ended=True) if is_searched else Written({}, None)
             has_unmatched = False
             for pattern in wanted:
                 # The image's code may write to its own directory, wherever it starts.
@@ -184,8 +185,8 @@ class Transfers:
     async def written(self, pod: Pod, *, has_ended: bool) -> Written:
         """List the files that a job has written. Raises CopyError."""
         if not pod.lists_written_files:
-            lines = await repeated(partial(self._lines, pod, "look_at_copy", [f".{_WORK}"]))
-            return Written(_stamps_in(lines), None)
+            seen = await repeated(partial(self.look, pod, [WORK]))
+            return Written({path_of(name): (e[0], int(e[1])) for name, e in seen.items()}, None)
         lines = await repeated(partial(self._lines, pod, "written", ["yes" if has_ended else ""]))
         start = None
         if lines.startswith(("/", "\n")):
@@ -282,8 +283,9 @@ class Transfers:
         self, pod: Pod, names: bytes, top: str, archive: BinaryIO, start: int
     ) -> list[str]:
         archive.truncate(archive.seek(start))
+        function = "save_named" if top == "/jobd" else "pack"  # in 0.9.0, `pack` takes no folder
         errors = await self._run(
-            pod, ("pack", len(names), top), stdin=[names], take=into(archive), is_long=True
+            pod, (function, len(names), top), stdin=[names], take=into(archive), is_long=True
         )
         await asyncio.to_thread(_cut_off_end, archive, start)
         return _UNREADABLE.findall(errors)
