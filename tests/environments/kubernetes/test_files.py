@@ -12,13 +12,16 @@ from tests.environments.kubernetes.holder import launch_of
 pytestmark = pytest.mark.timeout(400)
 
 KEY = "job/0/1"
-AS_ANOTHER_USER = ["/bin/start-stop-daemon", "-S", "-c1000:1000", "-nnone", "-a/bin/env", "--"]
+AS_ANOTHER_USER = (
+    "echo app:x:1000:1000::/: >>/etc/passwd; "
+    'exec start-stop-daemon -S -c app -n none -a /bin/env -- "$@"'
+)
 
 
 @pytest.fixture(scope="module")
 def changes_user(cluster):
     """Return the container for a line, in an image whose entrypoint changes the user."""
-    cluster.derive_image("changes:test", {"Entrypoint": AS_ANOTHER_USER})
+    cluster.derive_image("changes:test", {"Entrypoint": ["sh", "-c", AS_ANOTHER_USER, "sh"]})
     return lambda line: {"image": "changes:test", "entrypoint": None, "command": ("sh", "-c", line)}
 
 
