@@ -83,6 +83,18 @@ def test_an_image_without_uv_needs_no_other_image(cluster, tmp_path):
         assert re.search(rb"jobd: installed 1 package .*\n42\n$", node.written(job))
 
 
+def test_a_project_runs_without_root(cluster, tmp_path):
+    section = cluster.settings()["kubernetes"]
+    section["pod_template"]["spec"]["securityContext"] = {"runAsUser": 1000}
+    (project := tmp_path / "project").mkdir()
+    (project / "requirements.txt").write_text("tiny")
+    flags = [f"-e{name}={value}" for name, value in offline(cluster.shared).items()]
+    with pool_node(tmp_path / "data", cluster, kubernetes=section) as node:
+        line = ("--pool", POOL, "--project", ".", "--get", "out", *flags)
+        Laptop(node, project)("run", *line, "python -c 'import tiny' && id -u >out", code=0)
+    assert (project / "out").read_text() == "1000\n"
+
+
 @pytest.fixture
 def silent_server(node):
     """Return the URL of a port whose queue is full, so that it drops packets like a firewall."""
