@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import shutil
+import sysconfig
 from pathlib import Path
 
 import pytest
@@ -121,6 +122,9 @@ def test_a_shared_folder_outlives_its_file_set_and_the_other_folder(ray, tmp_pat
 @pytest.mark.parametrize("keeps_supervisor", [True, False])
 def test_a_gateway_of_0_9_0_finishes_its_jobs(ray, tmp_path, keeps_supervisor):
     installation = Installation(tmp_path / "python", checkout_of("0.9.0"))
+    (packages,) = tmp_path.glob("python/lib/*/site-packages")
+    # On this Python, that release's lock file lacks a package that it uploads to Ray.
+    (packages / "the-rest.pth").write_text(sysconfig.get_path("purelib"))
     node, gate = PoolNode(tmp_path / "data", ray, ray.settings()), tmp_path / "gate"
     node.use_python(installation.python)
     script = f"cp data model; echo ready; until [ -e {gate} ]; do sleep 0.1; done"

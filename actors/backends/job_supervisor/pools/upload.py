@@ -33,7 +33,11 @@ def _own_files() -> Iterator[tuple[str, bytes]]:
 
 def _client_files() -> Iterator[tuple[str, bytes]]:
     for distribution in CLIENT_PACKAGES.values():
-        for path in importlib.metadata.files(distribution) or ():
+        try:
+            paths = importlib.metadata.files(distribution) or []
+        except importlib.metadata.PackageNotFoundError:  # only older Pythons need it
+            continue
+        for path in paths:
             if path.suffix != ".pyc" and ".." not in path.parts:
                 with suppress(FileNotFoundError):  # a slim image lacks tests and documents
                     yield f"{PACKAGES}/{path}", path.read_binary()
