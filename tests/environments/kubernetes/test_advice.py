@@ -23,7 +23,8 @@ def node(cluster, tmp_path_factory):
 
     cluster.derive_image(IMAGE, {"Cmd": ["sh", "train.py"]})
     set_gpus("1")
-    with pool_node(tmp_path_factory.mktemp("node") / "data", cluster) as running:
+    data, section = tmp_path_factory.mktemp("node") / "data", cluster.section(image=IMAGE)
+    with pool_node(data, cluster, kubernetes=section) as running:
         yield running
     set_gpus("0")
     assert cluster.leftovers() == []

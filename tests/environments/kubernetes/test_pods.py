@@ -183,9 +183,9 @@ def test_secrets_and_logins_are_in_a_secret_that_goes_with_the_pod(holder, clust
     assert cluster.leftovers() == []
 
 
-def test_a_job_waits_for_a_gpu_with_the_schedulers_message(holder, cluster):
+def test_a_job_waits_for_a_machine_with_its_gpus(holder, cluster):
     key, cancelled = holder.run("echo $NVIDIA_VISIBLE_DEVICES.", gpus=2), holder.run("", gpus=3)
-    holder.await_wait(key, "Insufficient nvidia.com/gpu")
+    holder.await_wait(key, "no machine of the cluster has its GPUs")
     gpus = json.dumps({"status": {"capacity": {"nvidia.com/gpu": "2"}}})
     cluster.kubectl("patch", "node/127.0.0.1", "--subresource=status", "-p", gpus)
     assert holder.end_of(key).code == 0

@@ -4,9 +4,9 @@ import re
 
 TRAIN = "-- python train.py"
 KUBERNETES = {
-    "a build": ("--build . --build-arg V=1 --get model/", "--image IMAGE --get model/"),
+    "a build": ("--build . --build-arg V=1 --send .", "--image IMAGE --send ."),
     "a port": (f"--image x --send . -p 80 {TRAIN}", f"--image x --send . {TRAIN}"),
-    "a volume": (f"--project . -v cache:cache {TRAIN}", f"--project . {TRAIN}"),
+    "a volume": (f"--send . -v cache:cache {TRAIN}", f"--send . {TRAIN}"),
     "a dataset": (f"--send . --dataset words --isolated {TRAIN}", f"--send . {TRAIN}"),
 }
 RAY = {
