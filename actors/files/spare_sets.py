@@ -6,10 +6,12 @@ import asyncio
 from collections import Counter
 from typing import Final
 
+from actors import limits
 from actors.core.disk.disk_users import DiskItem
 from actors.core.files import holders
 from actors.core.files.datasets import dataset_of
 from actors.core.files.originals import makers_of
+from actors.core.files.references import is_referenced
 from actors.core.store.view import View
 from actors.files.node_files import NodeFiles
 from actors.model import keys
@@ -28,10 +30,10 @@ class SpareSets:
         self._files = files
 
     async def items(self) -> list[DiskItem]:
-        """List the sets that may be evicted as one item, large sets by job, and the rest."""
+        """List the spare sets, those that soon will be, large sets by job, and the rest."""
         view, files = self._view, self._files
         marked = await files.threads.run(files.store.marked)
-        spare = needed = 0
+        spare = needed = unused = spare_ms = 0
         by_job = Counter[tuple[str, str]]()
         for number, (digest, used_ms) in enumerate(marked.items()):
             if number % _SETS_PER_STEP == 0:
@@ -40,10 +42,13 @@ class SpareSets:
                 continue
             if files.holdings.is_spare(digest, used_ms):
                 spare += record.size_bytes
-            else:
-                needed += record.size_bytes
-                if owner := self._owner(digest):
-                    by_job[owner] += record.size_bytes
+                continue
+            needed += record.size_bytes
+            if not is_referenced(view, digest):
+                unused += record.size_bytes
+                spare_ms = max(spare_ms, used_ms + limits.FILE_PIN_S * 1000)
+            elif owner := self._owner(digest):
+                by_job[owner] += record.size_bytes
         used = (await files.threads.run(files.store.usage)).used_bytes
         unlisted = used - spare - needed  # interrupted uploads, and the listings of the sets
         spare += unlisted if unlisted > _LISTINGS_BYTES else 0
@@ -53,10 +58,12 @@ class SpareSets:
             for (kind, job_id), size_bytes in by_job.most_common(_NAMED_JOBS)
             if size_bytes >= _NAMED_BYTES
         ]
-        rest = kept - sum(each.size_bytes for each in named)
+        recent = kept * unused // max(needed, 1)
+        rest = kept - recent - sum(each.size_bytes for each in named)
         found = (
             DiskItem(kind="files", name="spare", size_bytes=used - kept, is_spare=True),
             DiskItem(kind="files", name="needed", size_bytes=rest, kept_for="the cluster"),
+            DiskItem(kind="files", name="unused", size_bytes=recent, spare_ms=spare_ms),
             *named,
         )
         return [item for item in found if item.size_bytes]

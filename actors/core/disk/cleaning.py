@@ -156,7 +156,7 @@ def deletable(items: Iterable[DiskItem], disks: Disks) -> tuple[DiskItem, ...]:
     for item in items:
         # Stored files count even if they are kept, because an admin can delete their jobs.
         is_needed = item.kind != "files" and item.kept_for
-        if is_needed or item.kind == "logs" or not item.size_bytes:
+        if is_needed or item.spare_ms or item.kind == "logs" or not item.size_bytes:
             continue
         disk = disks.of(item)
         if not disk or disk.spare_bytes > 0:

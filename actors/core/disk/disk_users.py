@@ -38,6 +38,7 @@ class DiskItem(msgspec.Struct, frozen=True, kw_only=True):
     other_kind: str = ""  # a prune also finds the item under this kind
     job_name: str = ""  # of artifacts and inputs, whose `name` is the id of their job
     usage: WorkspaceUsage | None = None  # of a workspace in which paths can be deleted
+    spare_ms: int = 0  # when files that nothing uses stop being too recent to delete
 
     def is_of_kept_job(self, now_ms: int) -> bool:
         """Return whether `jobctl job keep` protects the item."""

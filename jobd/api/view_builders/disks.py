@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from actors import limits
 from actors.core.disk.disk_users import DiskItem, Disks
-from actors.core.disk.workspace_paths import how_to_free
+from actors.core.disk.item_text import freeing_advice, item_name
 from actors.core.job.display.display_name import display_name
+from actors.core.job.keeping import kept_until_ms
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.api.base.stamp import stamp_or_none
 from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
+from jobd.api.views.workspace_views import WorkspacePathView
 
 
 def disk_report(
@@ -41,7 +43,8 @@ def _item_view(item: DiskItem, view: View, now_ms: int) -> DiskItemView:
     is_of_job = item.kind in ("artifacts", "checkpoint", "folder", "inputs")
     job = view.get(keys.job(item.name)) if is_of_job else None
     job_name = display_name(job.record) if job else None
-    advice = how_to_free(item.usage) if item.usage else None
+    is_kept = item.is_of_kept_job(now_ms) or (is_of_job and kept_until_ms(view, item.name) > now_ms)
+    largest = item.usage.largest if item.usage else ()
     return DiskItemView(
         item.kind,
         item.name,
@@ -50,6 +53,9 @@ def _item_view(item: DiskItem, view: View, now_ms: int) -> DiskItemView:
         item.is_spare,
         user,
         job_name,
-        advice,
-        item.is_of_kept_job(now_ms),
+        freeing_advice(item, now_ms) or None,
+        is_kept,
+        display_name=item_name(view, item) or None,
+        largest_paths=tuple(WorkspacePathView(entry.path, entry.size_bytes) for entry in largest),
+        are_in_checkpoint=item.usage is not None and item.usage.are_in_checkpoint,
     )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from jobd.api.views.workspace_views import WorkspacePathView
+
 
 class DiskView(msgspec.Struct, frozen=True):
     """A file system: `data` holds the data directory, and `engine` the container engine's data.
@@ -25,8 +27,11 @@ class DiskItemView(msgspec.Struct, frozen=True):
 
     A `spare` item can be recreated. An item can't be deleted while it is `in_use_by` something.
     The `name` of a `checkpoint` or a `folder` is its job's id. `job_name` is null once the job has
-    moved to the history. For a `workspace`, `how_to_free` says how to delete its largest paths.
-    An item `is_kept` if it belongs to a kept job.
+    moved to the history. An item `is_kept` if it belongs to a kept job.
+
+    `display_name` is a workspace's local folder, or describes an item that sums up many files.
+    `how_to_free` says when unused files can be deleted, or how to delete a workspace's
+    `largest_paths`. If those `are_in_checkpoint`, they begin at its `$JOBD_CHECKPOINT`.
     """
 
     kind: str
@@ -38,6 +43,9 @@ class DiskItemView(msgspec.Struct, frozen=True):
     job_name: str | None = None
     how_to_free: str | None = None
     is_kept: bool = False
+    display_name: str | None = None
+    largest_paths: tuple[WorkspacePathView, ...] = ()
+    are_in_checkpoint: bool = False
 
 
 class DiskReport(msgspec.Struct, frozen=True):

@@ -19,7 +19,7 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 
-_ADVISED: Final = 3  # of the largest workspaces
+_ADVISED: Final = 3  # of the largest items
 _DISKS: Final[tuple[Column, ...]] = (
     ("DISK", lambda disk: disk["name"]),
     ("SIZE", lambda disk: size_text(disk["total_bytes"])),
@@ -133,12 +133,12 @@ def _deleted_with(item: dict[str, Any]) -> str:
         return ""
     if item["spare"]:
         return "prune"
+    even_if_kept = " --even-if-kept" if item.get("is_kept") else ""
     if item["kind"] in ("artifacts", "inputs"):
-        return "job delete"
+        return f"job delete{even_if_kept}"
     if item["kind"] == "workspace":
         return "workspace delete"
     if (item["kind"], item["name"]) == ("cache", "build"):
         return "prune --build-cache"
     has_flag = item["kind"] in ("volume", "image", "folder", "checkpoint", "cache")
-    even_if_kept = " --even-if-kept" if item.get("is_kept") else ""
     return f"prune{even_if_kept} --{item['kind']}" if has_flag else ""

@@ -41,11 +41,11 @@ def test_a_checkpoint_is_downloaded_and_resumed(tab):
 
 def test_a_job_shows_its_dates_and_can_be_kept(tab):
     tab.log_in(f"/job?id={failed_job(tab.node, 'keeper')}&tab=retention")
-    tab.sees("while there is room; the promise ends")
+    tab.sees("and then while there is room")
     tab.act("Keep")
     tab.sees("until you delete the job")
     tab.act("Stop keeping")
-    tab.sees("while there is room; the promise ends")
+    tab.sees("and then while there is room")
 
 
 def test_a_kept_job_is_marked_and_goes_only_after_a_dialog_that_says_so(tab):

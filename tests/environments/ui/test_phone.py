@@ -48,3 +48,11 @@ def test_deliveries_and_the_audit_trail_keep_their_facts(node, new_tab):
         expect(phone.row("disk:full").get_by_text(text).first).to_be_visible()
     phone.page.goto("/audit")
     expect(phone.row("put_hook").get_by_text("admin", exact=True)).to_be_visible()
+
+
+def test_upcoming_runs_show_their_whole_time(node, new_tab):
+    node.submit(name="nightly", shell="true", trigger={"cron": "30 3 * * *"})
+    phone = new_tab(node, **PHONE)
+    phone.log_in("/definition?name=nightly&tab=upcoming")
+    cell = phone.main.get_by_label("Upcoming runs").get_by_role("cell", name="03:30:00").first
+    assert cell.evaluate("cell => cell.scrollWidth <= cell.clientWidth")

@@ -34,6 +34,7 @@ SCREENS = {
     "Hooks": ("starts pipeline report", "react", "no matching events"),
     "Events": (MARKUP,),
     "Topics": ("1 topic", "notes", "in sync"),
+    "Workspaces": ("1 workspace", MARKUP, "Last measured size"),
     "Datasets": ("There are no datasets",),
     "Modules": ("1 module", "page.js", MARKUP),
     "Key-value": ("1 namespace", "pages", "home"),
@@ -70,7 +71,7 @@ BUTTONS = """selector => [...document.querySelectorAll(selector)].map((each) => 
   const {color, backgroundColor} = getComputedStyle(each);
   return [each.textContent, color, backgroundColor, each.matches("header *")];
 })"""
-DESTRUCTIVE = ("Delete", "Cancel", "Revoke", "Reject", "Skip")
+DESTRUCTIVE = ("Delete", "Delete job", "Prune", "Cancel", "Revoke", "Reject", "Skip")
 RED, BLUE = "rgb(163, 18, 47)", "rgb(21, 70, 184)"
 BYTES_LOADED = "performance.getEntries().reduce((sum, each) => sum + (each.transferSize ?? 0), 0)"
 
@@ -99,6 +100,8 @@ def one_of_everything(node: NodeProcess) -> None:
     node.call("POST", "/apps/shop/call/run", {})
     node.call("PUT", "/hooks/react", {"on": "order:made", "pipeline": "report"})
     node.call("PUT", "/modules/page.js", {"code": f"export const run = () => '{MARKUP}';"})
+    node.call("PUT", f"/workspaces/{make_id(2, 2)}", {"folder": MARKUP})
+    node.ended(node.submit(shell="date > today", workspace={"id": make_id(2, 2)}))
     node.call("PUT", "/kv/pages/home", MARKUP)
     node.call("POST", "/events", {"type": "note", "subject": MARKUP})
     node.call("PUT", "/streams/notes", {})

@@ -30,6 +30,14 @@ print("\\rtuning: 40%|####      | 40/100 [14:00<21:00, 21.00s/it]", end="")
 """
 USAGE_CHART = re.compile(r"^(CPU cores|Memory), peak \d")
 COLORS = "all => all.map((each) => each.style.color)"
+NOTE_FONTS = """
+const {fillText} = CanvasRenderingContext2D.prototype;
+globalThis.fonts = [];
+CanvasRenderingContext2D.prototype.fillText = function (...values) {
+  fonts.push(parseInt(this.font));
+  fillText.apply(this, values);
+};
+"""
 
 
 def point_at(tab, part):
@@ -80,6 +88,32 @@ def test_a_phone_shows_the_progress_and_the_loss(node, new_tab, tmp_path):
     tab.sees("loss NaN, best 0.4")
     node.call("POST", f"/jobs/{job}/cancel", {})
     expect(tab.main).not_to_contain_text("min left")
+
+
+def test_a_long_training_fits_a_sharp_screen(node, new_tab, tmp_path):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    script = f"while true; do cat {pipe}; done"
+    job = node.submit(name="long", shell=script, labels={"team": "vision"})
+
+    def train(epochs):
+        lines = (f"Epoch {n}/200 loss={1 / n:.4f} val_loss={2 / n:.4f}\n" for n in epochs)
+        pipe.write_text("".join(lines))
+
+    train(range(1, 120))
+    tab = new_tab(node, viewport={"width": 1440, "height": 800}, device_scale_factor=2)
+    tab.page.add_init_script(NOTE_FONTS)
+    tab.log_in(f"/job?id={job}")
+    curves = tab.main.get_by_role("img", name="Curve of")
+    expect(curves).to_have_count(2)
+    until(lambda: tab.page.evaluate("fonts.splice(0).length"))
+    train([120])
+    tab.sees("120 of 200")
+    until(lambda: tab.page.evaluate("fonts.length"))
+    assert set(tab.page.evaluate("fonts")) == {24}
+    lines = [tab.main.get_by_role("log").get_by_text(f"Epoch {n}/") for n in (113, 120)]
+    for part in (*curves.all(), *lines):
+        expect(part).to_be_in_viewport(ratio=1)
+    node.call("POST", f"/jobs/{job}/cancel", {})
 
 
 def test_a_laptop_shows_the_progress_the_curves_and_the_log(node, new_tab):

@@ -397,7 +397,7 @@ async def test_only_sets_that_can_be_evicted_are_listed_as_spare(make):
         for packed in (make(1), used := make(2)):
             await node.upload(packed)
         node.refer(used.summary.digest)
-        assert [item.name for item in await sets.items()] == ["needed"]
+        assert [item.name for item in await sets.items()] == ["needed", "unused"]
         pass_time([node], limits.FILE_PIN_S + 1)
         spare, needed = await sets.items()
         assert spare.size_bytes // MIB == needed.size_bytes // MIB == 3

@@ -10,6 +10,7 @@ import {
   type SubmitEvent,
 } from "react";
 import { pageOfList } from "@/lib/address";
+import { answersTo, type Answer } from "@/lib/answers";
 import { Problem, send } from "@/lib/api";
 import { asCurl, asJobctl, remove, type Command } from "@/lib/command";
 import { mayDiscard } from "@/lib/draft";
@@ -159,7 +160,10 @@ export function CommandForm<Result>({
 }: FormProps<Result>) {
   const go = useGo();
   const sendAll = useSender<Result>();
-  const { mutate, error, isPending, variables } = useMutation({ mutationFn: sendAll });
+  const { mutate, error, isPending, variables } = useMutation({
+    mutationFn: ({ commands, answer }: { commands: Command[]; answer?: Answer }) =>
+      sendAll(answer ? commands.map(answer.amend) : commands),
+  });
   // The form stays sent until its contents change, because the next page may take a while.
   const contents = contentsOf(commands);
   const [sent, setSent] = useState<string>();
@@ -175,25 +179,47 @@ export function CommandForm<Result>({
       const asked = { ...action, command: () => commands, destructive: true };
       return opened.set({ action: asked, values: {} });
     }
+    perform();
+  }
+
+  function perform(answer?: Answer) {
     setSent(contents);
     // Unlike those of the mutation, these callbacks are dropped if the form is left meanwhile.
-    mutate(commands, {
-      onError: () => setSent(undefined),
-      onSuccess(result) {
-        if (isRepeatable) setSent(undefined);
-        if (goTo) go(goTo(result));
-        else refreshAll();
-        onDone?.(result);
+    mutate(
+      { commands, answer },
+      {
+        onError: () => setSent(undefined),
+        onSuccess(result) {
+          if (isRepeatable) setSent(undefined);
+          if (goTo) go(goTo(result));
+          else refreshAll();
+          onDone?.(result);
+        },
       },
-    });
+    );
   }
   // The problems of fields stay while they are corrected, one after another.
-  const isOutdated = !fields.length && variables && contentsOf(variables) !== contents;
+  const isOutdated = !fields.length && variables && contentsOf(variables.commands) !== contents;
   const { byInput, rest } = problemsOfInputs(isOutdated ? null : error, fields);
+  const answers = commands.length === 1 ? answersTo(rest) : [];
   return (
     <form className="stack" onSubmit={submit}>
       <InputProblems value={byInput}>{children}</InputProblems>
       {rest && <Failure error={inPlainWords(rest, commands[0])} />}
+      {answers.length > 0 && (
+        <div className="row">
+          {answers.map((answer) => (
+            <button
+              key={answer.label}
+              type="button"
+              className={classOf(answer)}
+              onClick={() => perform(answer)}
+            >
+              {answer.label}
+            </button>
+          ))}
+        </div>
+      )}
       <div className="row">
         <ScopedButton
           scopes={scopes}

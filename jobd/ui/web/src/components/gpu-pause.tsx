@@ -1,13 +1,27 @@
 import { json, url } from "@/lib/api";
 import { option } from "@/lib/command";
-import { sentence } from "@/lib/format";
+import { displayName, sentence } from "@/lib/format";
+import { useApi } from "@/lib/queries";
 import type { GpuView } from "@/lib/schema";
 import { Action } from "./action";
+import type { Field } from "./fields";
 import { State } from "./state";
 import { Time } from "./text";
 
+const DURATION = { label: "Duration", placeholder: "Until you resume, or a duration such as 3h" };
+const RUNNING = {
+  label: "Running jobs",
+  options: {
+    wait: "Let them finish, and start no new ones",
+    stop: "Stop them now",
+  },
+};
+
 /** A pause applies to all GPUs of a node. */
 export function PauseOrResume({ node, node_name, paused }: GpuView) {
+  const cards = useApi("/gpus").data?.items.filter((gpu) => gpu.node === node) ?? [];
+  const holders = cards.flatMap(({ jobs }) => jobs).filter(({ restarts }) => restarts === false);
+  const atStake = [...new Set(holders.map(displayName))].join(", ");
   const action = paused ? "resume" : "pause";
   const command = (...options: string[]) => ({
     method: "POST" as const,
@@ -22,15 +36,24 @@ export function PauseOrResume({ node, node_name, paused }: GpuView) {
     <Action
       label={label}
       title={title}
-      note="Jobs that use these GPUs get time to save a checkpoint, and are then stopped. Those that allow a restart start again when a GPU is available. The others end as interrupted."
+      note="A job that is stopped gets time to save a checkpoint. If it allows a restart, it starts again when a GPU is available."
+      context={
+        atStake && (
+          <p className="ask">
+            Stopping would end these jobs, because they don't allow a second start: {atStake}.
+          </p>
+        )
+      }
       scopes={["write"]}
-      fields={{
-        duration: { label: "Duration", placeholder: "Until you resume, or a duration such as 3h" },
+      fields={{ ...(atStake && { running: RUNNING }), duration: DURATION } as Record<string, Field>}
+      command={({ running, duration }) => {
+        const pause = command(...option("for", duration));
+        const body = { duration: duration || undefined };
+        if (running !== "wait") return { ...pause, ...json(body) };
+        // jobctl has no flag for this answer.
+        const jobctl = ["api", "POST", pause.path, "--data", "@-"];
+        return { ...pause, ...json({ ...body, let_finish: true }), jobctl };
       }}
-      command={({ duration }) => ({
-        ...command(...option("for", duration)),
-        ...json({ duration: duration || undefined }),
-      })}
     />
   );
 }

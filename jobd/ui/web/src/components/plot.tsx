@@ -75,8 +75,12 @@ function axesOf(element: HTMLElement, latest: () => Props): uPlot.Axis[] {
     ...(latest()[name].steps && { incrs: latest()[name].steps }),
   });
   const widest = (plot: uPlot, labels: string[] | null) => {
+    // uPlot remembers the font that it has set for the device's pixels, and doesn't set it again.
+    plot.ctx.save();
     plot.ctx.font = `${fontSize} ${fontFamily}`;
-    return Math.max(0, ...(labels ?? []).map((label) => plot.ctx.measureText(label).width));
+    const widths = (labels ?? []).map((label) => plot.ctx.measureText(label).width);
+    plot.ctx.restore();
+    return Math.max(0, ...widths);
   };
   return [
     { ...axis("x"), size: 24, space: 72 },

@@ -34,6 +34,7 @@ const KEYS = {
   module: "name",
   topic: "name",
   node: "id",
+  workspace: "id",
 };
 export type Kind = keyof typeof KEYS;
 

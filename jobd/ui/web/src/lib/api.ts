@@ -38,12 +38,15 @@ export class Problem extends Error {
   readonly status: number;
   readonly remedy?: string;
   readonly places: Place[];
+  /** The choices, if the node can't tell where saved work belongs. */
+  readonly nodes: string[];
 
   constructor(details: Omit<ProblemDetails, "type">) {
     super(details.detail ?? details.title);
     this.status = details.status;
     this.remedy = details.remedy;
     this.places = details.errors ?? [];
+    this.nodes = details.nodes ?? [];
   }
 }
 

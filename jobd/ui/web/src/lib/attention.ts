@@ -1,6 +1,6 @@
 // The node's list of what needs a person. The overview shows it, and the tab's title counts it.
 
-import { createContext } from "react";
+import { createContext, use } from "react";
 import { useApi, type Source } from "./queries";
 import type { AttentionList } from "./schema";
 
@@ -12,3 +12,11 @@ export const AttentionContext = createContext<Source<AttentionList>>({
   error: null,
   refetch() {},
 });
+
+/** Return the item of a definition that waits for its node, before that counts as stuck. */
+export function useNodeWait(kind?: string, name?: string) {
+  const items = use(AttentionContext).data?.items;
+  return items?.find(
+    (item) => item.kind === kind && item.id === name && item.problem === "is waiting",
+  );
+}

@@ -1,12 +1,15 @@
 "use client";
 
 import { Choice, NoMatch, Search } from "@/components/filters";
+import { ACTOR_LABEL } from "@/components/job/actor-mark";
+import { Link } from "@/components/link";
 import { sizeOf } from "@/components/list-page";
 import { Page } from "@/components/page";
 import { State } from "@/components/state";
 import { linkColumn, ListTable, numberColumn } from "@/components/table";
 import { Value } from "@/components/text";
 import { pageOfActor, useParams } from "@/lib/address";
+import { url } from "@/lib/api";
 import { count } from "@/lib/format";
 import { useApi, useList } from "@/lib/queries";
 import type { ActorView } from "@/lib/schema";
@@ -30,6 +33,7 @@ export default function Actors() {
           unset="This node"
           options={Object.fromEntries(nodes.map(({ id, name }) => [id, name]))}
         />
+        <Link href={url("/jobs", { label: ACTOR_LABEL })}>Your actors</Link>
       </div>
       <ListTable<ActorView>
         label="Actors"

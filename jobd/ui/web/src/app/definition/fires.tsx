@@ -66,6 +66,7 @@ export function ComingFires({
     name: schedule.name,
     around_dst: aroundClockChanges,
   });
+  const inZone = `In ${schedule.timezone}`;
   return (
     <ListTable<PreviewedFire>
       label="Upcoming runs"
@@ -80,7 +81,7 @@ export function ComingFires({
       }
       columns={[
         {
-          title: `In ${schedule.timezone}`,
+          title: inZone,
           cell: (fire) => (
             <span title={fire.local}>{fire.local.slice(0, 19).replace("T", " ")}</span>
           ),
@@ -90,7 +91,7 @@ export function ComingFires({
           minor: true,
           cell: (fire) => exact(fire.nominal),
         },
-        { title: "Note", cell: (fire) => <Value text={fire.note} /> },
+        { title: "Note", under: inZone, cell: (fire) => fire.note && <Value text={fire.note} /> },
         timeColumn("Due", (fire) => fire.nominal),
       ]}
     />

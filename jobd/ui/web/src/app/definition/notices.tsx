@@ -3,8 +3,9 @@
 import { effectOfPause } from "@/components/definition/pause";
 import { SpecWarnings } from "@/components/feedback";
 import { Linked, Subject } from "@/components/link";
-import { proseOf, Time } from "@/components/text";
+import { prose, proseOf, Time } from "@/components/text";
 import { DeadLetters, Standstill } from "@/components/topic/consumer";
+import { useNodeWait } from "@/lib/attention";
 import { nounOf } from "@/lib/definitions";
 import { sentence } from "@/lib/format";
 import { useApi } from "@/lib/queries";
@@ -63,7 +64,8 @@ function TriggerNotices({ name, waits, refusal, refused_at, stream }: TriggerVie
 }
 
 export function Notices(definition: DefinitionView) {
-  const { name, paused, health, schedule, trigger } = definition;
+  const { kind, name, paused, health, schedule, trigger } = definition;
+  const wait = useNodeWait(kind, name);
   return (
     <>
       {/* A topic's trigger lists its pause among those of its partitions. */}
@@ -81,6 +83,18 @@ export function Notices(definition: DefinitionView) {
             {health.work && (
               <>
                 (<Subject of={health.work} />)
+              </>
+            )}
+          </p>
+        </div>
+      )}
+      {wait && (
+        <div className="notice ask">
+          <p>
+            {prose(wait.detail)}{" "}
+            {wait.work && (
+              <>
+                (<Subject of={wait.work} />)
               </>
             )}
           </p>

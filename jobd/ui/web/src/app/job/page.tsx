@@ -3,6 +3,7 @@
 import { ButtonTo, Delete } from "@/components/action";
 import { History } from "@/components/events";
 import { Loaded } from "@/components/feedback";
+import { ActorMark } from "@/components/job/actor-mark";
 import { Follow } from "@/components/job/follow";
 import { KeptMark } from "@/components/job/kept-mark";
 import { Log } from "@/components/job/log";
@@ -19,7 +20,7 @@ import { RecordsLink } from "@/components/topic/consumer";
 import { JobTrend } from "@/components/trend";
 import { hasPage, pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
 import { removeKept } from "@/lib/command";
-import { bytes, displayName, duration, pairs, tally } from "@/lib/format";
+import { bytes, displayName, duration, pairs, shortId, tally } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
 import type { JobDetail } from "@/lib/schema";
@@ -30,7 +31,7 @@ import { Data } from "./data";
 import { Files, hasFiles } from "./files";
 import { deletedFacts, Keep, Retention } from "./kept";
 import { LeftFiles } from "./left-files";
-import { Training, useUsage } from "./training";
+import { Training, useIsTraining, useUsage } from "./training";
 
 function Actions({ job }: { job: JobDetail }) {
   const { id, name } = job;
@@ -84,7 +85,9 @@ function Workspace({ id }: { id: string }) {
   const nodeName = useNodeName();
   return (
     <>
-      <Id id={id} />
+      <Link href={pageOf("workspace", id)} className="mono">
+        {shortId(id)}
+      </Link>
       {node && ` on ${nodeName(node)}`}
     </>
   );
@@ -176,48 +179,54 @@ function Spec({ id }: { id: string }) {
   );
 }
 
-export default function Job() {
-  const source = useApi("/jobs/{id}", { id: useParams().id });
+function Contents({ job }: { job: JobDetail }) {
+  const isTraining = useIsTraining(job);
   return (
-    <ObjectPage noun="Job" source={source}>
-      {(job) => (
-        <Page
-          title={displayName(job)}
-          description={job.spec.description}
-          actions={<Actions job={job} />}
-          summary={
+    <Page
+      title={displayName(job)}
+      description={job.spec.description}
+      actions={<Actions job={job} />}
+      summary={
+        <>
+          <KeptMark job={job} />
+          <ActorMark job={job} />
+          <JobState job={job} />
+          {job.finished_at && (
             <>
-              <KeptMark job={job} />
-              <JobState job={job} />
-              {job.finished_at && (
-                <>
-                  {" "}
-                  · <Time at={job.finished_at} />
-                </>
-              )}
+              {" "}
+              · <Time at={job.finished_at} />
             </>
-          }
-        >
-          <Training job={job}>{!job.finished_at && <WhyItWaits job={job} />}</Training>
-          <JobFacts job={job} />
-          <Notices notices={job.notices} />
-          <LeftFiles job={job} />
-          <Tabs
-            tabs={{
-              Log: <Log job={job} />,
-              Calls: Boolean(job.spec.durable) && <Calls job={job} />,
-              Attempts: <Attempts job={job} />,
-              "Input and output": <Data job={job} />,
-              Files: hasFiles(job) && <Files job={job} />,
-              Checkpoint: hasCheckpoint(job) && <Checkpoint job={job} />,
-              Spec: <Spec id={job.id} />,
-              Trend: <JobTrend name={job.name} />,
-              Retention: Boolean(job.kept?.length) && <Retention job={job} />,
-              History: <History kind="job" id={job.id} />,
-            }}
-          />
-        </Page>
-      )}
+          )}
+        </>
+      }
+    >
+      <Training job={job}>{!job.finished_at && <WhyItWaits job={job} />}</Training>
+      {!isTraining && <JobFacts job={job} />}
+      <Notices notices={job.notices} />
+      <LeftFiles job={job} />
+      <Tabs
+        tabs={{
+          Log: <Log job={job} fitsScreen={job.state === "running"} />,
+          Calls: Boolean(job.spec.durable) && <Calls job={job} />,
+          Attempts: <Attempts job={job} />,
+          "Input and output": <Data job={job} />,
+          Files: hasFiles(job) && <Files job={job} />,
+          Checkpoint: hasCheckpoint(job) && <Checkpoint job={job} />,
+          Spec: <Spec id={job.id} />,
+          Trend: <JobTrend name={job.name} />,
+          Retention: Boolean(job.kept?.length) && <Retention job={job} />,
+          History: <History kind="job" id={job.id} />,
+        }}
+      />
+      {isTraining && <JobFacts job={job} />}
+    </Page>
+  );
+}
+
+export default function Job() {
+  return (
+    <ObjectPage noun="Job" source={useApi("/jobs/{id}", { id: useParams().id })}>
+      {(job) => <Contents job={job} />}
     </ObjectPage>
   );
 }

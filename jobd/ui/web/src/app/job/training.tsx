@@ -37,6 +37,20 @@ export function useUsage(job: JobDetail) {
   ).data;
 }
 
+function useMetrics(job: JobDetail) {
+  return useApi(
+    "/jobs/{id}/metrics",
+    { id: job.id, task: useTask(job) },
+    { everyMs: job.state === "running" ? METRICS_MS : undefined },
+  );
+}
+
+/** Return whether a running job has curves. They share the first screen with its newest lines. */
+export function useIsTraining(job: JobDetail) {
+  const { data } = useMetrics(job);
+  return job.state === "running" && Boolean(data?.series.some(isDrawn));
+}
+
 function Progress(progress: JobProgress) {
   const { done, total } = progress;
   return (
@@ -140,17 +154,13 @@ function Metrics(props: MetricsProps) {
 export function Training({ job, children }: { job: JobDetail; children: ReactNode }) {
   const isRunning = job.state === "running";
   const task = useTask(job);
-  const { data, error, refetch } = useApi(
-    "/jobs/{id}/metrics",
-    { id: job.id, task },
-    { everyMs: isRunning ? METRICS_MS : undefined },
-  );
+  const { data, error, refetch } = useMetrics(job);
   const usage = useUsage(job);
   const gpus = usage?.gpus ?? [];
   const usageCharts = usage?.series?.filter(hasChart).length ?? 0;
   const hasUsage = gpus.length > 0 || usageCharts > 0;
   // Below curves, these charts would push the log off the screen. The facts show the current usage.
-  const foldedUsage = isRunning && data?.series.some(isDrawn) ? usageCharts : 0;
+  const foldedUsage = useIsTraining(job) ? usageCharts : 0;
   const [showsAll, setShowsAll] = useState(false);
   const progress = job.state !== "succeeded" && data?.progress;
   const hasMetrics = data !== undefined && data.series.length > 0;

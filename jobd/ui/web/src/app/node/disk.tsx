@@ -1,85 +1,59 @@
 // The items that take space on a node's disks.
 
-import { Action, IRREVERSIBLE } from "@/components/action";
+import { useEffect } from "react";
 import { Meter } from "@/components/chart";
 import { Empty, Loaded } from "@/components/feedback";
+import { JobLink } from "@/components/job/job-link";
 import { KeptMark } from "@/components/job/kept-mark";
 import { Link, Linked } from "@/components/link";
 import { Facts } from "@/components/page";
 import { actionColumn, Table, timeColumn } from "@/components/table";
 import { Cut, prose } from "@/components/text";
 import { pageOf } from "@/lib/address";
-import { json } from "@/lib/api";
-import { verb } from "@/lib/command";
-import { bytes, count, displayName, gib, sentence, shortId, UNKNOWN } from "@/lib/format";
+import { bytes, count, gib, sentence, UNKNOWN } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { DiskItemView, DiskReport } from "@/lib/schema";
 import { useMissingScope } from "@/lib/session";
+import { isOfJob, ItemAction, nameOf, Problems } from "./disk-actions";
 
-const NAMED_AFTER_JOBS = ["checkpoint", "folder"];
-const DELETED_BY_NAME = [...NAMED_AFTER_JOBS, "volume", "image", "cache"];
+const COUNTDOWN_MS = 60_000;
 
-/** Return an item's name for people, and the job that the item belongs to. */
-function useItemName({ kind, name }: DiskItemView) {
-  const enabled = NAMED_AFTER_JOBS.includes(kind);
-  const found = useApi("/jobs", { id_prefix: name, limit: 1 }, { enabled, live: false });
-  const job = found.data?.items[0];
-  return { job, text: job ? `${displayName(job)} ${shortId(job.id)}` : name };
+function pageOfOwner({ kind, name, display_name }: DiskItemView) {
+  // A workspace that the cluster has forgotten has neither a name nor a page.
+  if (kind === "workspace") return display_name && pageOf("workspace", name);
+  return kind === "push" && "/datasets";
 }
 
 function ItemName({ item }: { item: DiskItemView }) {
-  const { job, text } = useItemName(item);
-  if (!job) return <Cut text={text} />;
+  if (isOfJob(item)) return <JobLink id={item.name} name={item.job_name} />;
+  const [text, href] = [nameOf(item), pageOfOwner(item)];
+  if (!href) return <Cut text={text} isProse={Boolean(item.display_name)} />;
   return (
-    <Link href={pageOf("job", job.id)} aria-label={text}>
+    <Link href={href} aria-label={text}>
       <Cut text={text} />
     </Link>
   );
 }
 
-function Problems({ problems }: DiskReport) {
-  return problems.map((problem) => (
-    <div key={problem} className="notice ask">
-      <p>{prose(sentence(problem))}</p>
-    </div>
-  ));
-}
-
-function DeleteItem({ node, item }: { node: string; item: DiskItemView }) {
-  const { kind, name, size_bytes, in_use_by, is_kept } = item;
-  const { text } = useItemName(item);
-  if (in_use_by || !DELETED_BY_NAME.includes(kind)) return null;
-  return (
-    <Action
-      label="Delete"
-      destructive
-      title={`Delete ${kind} ${text}`}
-      note={kind === "checkpoint" ? "You won't be able to resume the job." : IRREVERSIBLE}
-      context={is_kept && <p className="ask">Its job is kept. This deletes the {kind} anyway.</p>}
-      scopes={["admin"]}
-      command={() => ({
-        ...verb("node", "prune", node, `--${kind}`, name, ...(is_kept ? ["--even-if-kept"] : [])),
-        ...json({ [`${kind}s`]: [name], even_if_kept: is_kept || undefined }),
-      })}
-      report={(pruned: DiskReport) => (
-        <>
-          {pruned.items.length > 0 && <p>Deleted {bytes(size_bytes)}.</p>}
-          <Problems {...pruned} />
-        </>
-      )}
-    />
-  );
-}
+/** Return the node's sentence about the files that it can't delete yet. */
+const countdownIn = (report?: DiskReport) =>
+  report?.items.find(({ kind, how_to_free }) => kind === "files" && how_to_free)?.how_to_free;
 
 function Contents({ node, report }: { node: string; report: DiskReport }) {
   const meters = report.disks.map(({ name, total_bytes, free_bytes }) => [
     sentence(`${name} disk`),
     <Meter used={total_bytes - free_bytes} total={total_bytes} format={gib} />,
   ]);
+  const countdown = countdownIn(report);
   return (
     <div className="stack">
       <Facts facts={Object.fromEntries(meters)} />
       <Problems {...report} />
+      {countdown && (
+        <div className="notice">
+          <p>{prose(countdown)}.</p>
+        </div>
+      )}
       <Table<DiskItemView>
         label="Disk contents"
         rows={report.items}
@@ -100,11 +74,12 @@ function Contents({ node, report }: { node: string; report: DiskReport }) {
           {
             title: "In use by",
             minor: true,
-            cell: (item) => <Linked text={item.in_use_by ?? UNKNOWN} kind="job" />,
+            cell: (item) =>
+              item.in_use_by ? <Linked text={item.in_use_by} kind="job" /> : UNKNOWN,
           },
           { title: "Size", width: 88, right: true, cell: (item) => bytes(item.size_bytes) },
           { ...timeColumn<DiskItemView>("Last used", (item) => item.used_at), minor: true },
-          actionColumn((item) => <DeleteItem node={node} item={item} />, 80),
+          actionColumn((item) => <ItemAction node={node} item={item} items={report.items} />, 104),
         ]}
       />
       {report.omitted > 0 && (
@@ -118,6 +93,11 @@ export function Disk({ id }: { id: string }) {
   const missing = useMissingScope(["admin"]);
   // The node measures its directories for each request.
   const source = useApi("/nodes/{id}/disk", { id }, { enabled: !missing, live: false });
+  useEffect(() => {
+    if (!countdownIn(source.data)) return;
+    const timer = setInterval(() => source.refetch(), COUNTDOWN_MS);
+    return () => clearInterval(timer);
+  }, [source.data]);
   if (missing) return <Empty>You need the {missing} scope to see a node's disks.</Empty>;
   return (
     <Loaded source={source} what="the disks">

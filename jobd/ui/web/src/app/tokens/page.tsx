@@ -14,8 +14,10 @@ import { SessionContext } from "@/lib/session";
 
 const SCOPES = {
   read: "read: view everything except secrets",
-  "read run": "read, run: also start and cancel jobs",
-  "read run write": "read, run, write: also change definitions",
+  "read run": "read, run: also start isolated jobs, and cancel jobs",
+  "read run write": "read, run, write: also change isolated definitions",
+  "read run host": "read, run, host: start any job, as the node's user",
+  "read run write host": "read, run, write, host: also save such work",
   admin: "admin: everything",
 };
 

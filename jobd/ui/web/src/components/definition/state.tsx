@@ -1,5 +1,6 @@
 // Whether a definition is active, and how its work has gone.
 
+import { useNodeWait } from "@/lib/attention";
 import { workOf } from "@/lib/definitions";
 import { count, number } from "@/lib/format";
 import type { DefinitionView, ScheduleView, TriggerView } from "@/lib/schema";
@@ -34,7 +35,9 @@ function troubleOf(trigger: TriggerView, deadLetters?: number) {
   return lastWasRejected ? "last input rejected" : undefined;
 }
 
-type Props = Partial<Pick<DefinitionView, "schedule" | "trigger" | "health" | "results">>;
+type Props = Partial<
+  Pick<DefinitionView, "kind" | "name" | "schedule" | "trigger" | "health" | "results">
+>;
 
 function activityOf({ schedule, trigger }: Props) {
   if (trigger?.paused || schedule?.state === "paused") return "paused";
@@ -53,16 +56,24 @@ function failureOf({ health, results, schedule }: Props) {
 export function DefinitionState(definition: Props) {
   const { schedule, trigger, health } = definition;
   const deadLetters = useDeadLetters(trigger?.stream);
+  const wait = useNodeWait(definition.kind, definition.name);
   if (trigger?.serve) return <ServerState {...trigger.serve} />;
   const activity = activityOf(definition);
   const failure = failureOf(definition);
   const trouble = trigger && !trigger.paused && troubleOf(trigger, deadLetters);
   const missed = schedule?.last_missed_at && misses(schedule);
-  const facts = [activity, failure, STANDSTILLS[health?.state ?? ""], trouble, missed];
+  const facts = [
+    activity,
+    failure,
+    STANDSTILLS[health?.state ?? ""],
+    wait?.problem,
+    trouble,
+    missed,
+  ];
   const text = facts.filter(Boolean).join(", ");
   if (failure) return <State state="failed">{text}</State>;
   const isUnhealthy = health ? health.state !== "healthy" : missed;
-  return <State state={isUnhealthy || trouble ? "degraded" : activity}>{text}</State>;
+  return <State state={isUnhealthy || trouble || wait ? "degraded" : activity}>{text}</State>;
 }
 
 export function LatestResults(definition: DefinitionView) {

@@ -6,6 +6,7 @@ import type { JobRow, JobView, RunView } from "@/lib/schema";
 import { Empty } from "../feedback";
 import { Link } from "../link";
 import { State } from "../state";
+import { ActorMark } from "./actor-mark";
 import { KeptMark } from "./kept-mark";
 import { jobCount, MapDuration, MapState, OfMap } from "./map";
 import { StateWithProgress } from "./progress";
@@ -110,6 +111,7 @@ export function useJobColumns(mapOf?: MapOf): Column<JobView>[] {
       cell: (job) => (
         <>
           <KeptMark job={job} />
+          <ActorMark job={job} />
           <StateWithProgress job={job} />
         </>
       ),

@@ -1,6 +1,6 @@
 // A job's log: it opens at its end, and follows until it is scrolled.
 
-import { memo, useLayoutEffect, useRef, useState } from "react";
+import { memo, useLayoutEffect, useRef, useState, type CSSProperties, type RefObject } from "react";
 import { pushParams, setParams, useParams, withParams } from "@/lib/address";
 import { count, exact, shortId, stamp } from "@/lib/format";
 import { lineNumber, useLog, type Excerpt, type Line } from "@/lib/log";
@@ -52,8 +52,37 @@ const Row = memo(function Row({
   );
 });
 
-function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; around?: number }) {
+/** Return how far down the page an element begins, or undefined if that isn't wanted. */
+function useTop(element: RefObject<HTMLElement | null>, isWanted?: boolean) {
+  const [top, setTop] = useState<number>();
+  useLayoutEffect(() => {
+    if (!isWanted) return;
+    const measured = element.current!;
+    const measure = () => setTop(Math.round(measured.getBoundingClientRect().top + scrollY));
+    // The page can keep its height while the parts above the element change theirs.
+    const observer = new MutationObserver(measure);
+    observer.observe(measured.closest("main")!, { childList: true, subtree: true });
+    addEventListener("resize", measure);
+    measure();
+    return () => {
+      observer.disconnect();
+      removeEventListener("resize", measure);
+    };
+  }, [isWanted]);
+  return isWanted ? top : undefined;
+}
+
+interface LinesProps {
+  excerpt: Excerpt;
+  term?: string;
+  around?: number;
+  /** Whether the box ends on the first screen. */
+  fitsScreen?: boolean;
+}
+
+function Lines({ excerpt, term, around, fitsScreen }: LinesProps) {
   const box = useRef<HTMLDivElement>(null);
+  const top = useTop(box, fitsScreen);
   const [atEnd, setAtEnd] = useState(true);
   const { timestamps } = useParams();
   const lastTop = useRef(0);
@@ -65,7 +94,7 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
   useLayoutEffect(() => {
     if (following) box.current?.scrollTo(0, box.current.scrollHeight);
     setOverflows(box.current !== null && box.current.scrollHeight > box.current.clientHeight);
-  }, [lines, following]);
+  }, [lines, following, top]);
   useLayoutEffect(() => {
     box.current?.querySelector("[aria-current]")?.scrollIntoView({ block: "center" });
   }, []);
@@ -81,6 +110,8 @@ function Lines({ excerpt, term, around }: { excerpt: Excerpt; term?: string; aro
       <div
         ref={box}
         role="log"
+        style={top ? ({ "--above": `${top}px` } as CSSProperties) : undefined}
+        className={top ? "fitted" : undefined}
         aria-label="Log"
         aria-live="off"
         tabIndex={0}
@@ -145,7 +176,7 @@ export function TaskChoice({ job }: { job: JobDetail }) {
   );
 }
 
-export function Log({ job }: { job: JobDetail }) {
+export function Log({ job, fitsScreen }: { job: JobDetail; fitsScreen?: boolean }) {
   const { attempt, q, line, timestamps } = useParams();
   const task = useTask(job);
   const around = Number(line) > 0 ? Number(line) - 1 : undefined;
@@ -194,7 +225,7 @@ export function Log({ job }: { job: JobDetail }) {
       <Loaded source={log} what="the log">
         {(excerpt) =>
           excerpt.lines.length ? (
-            <Lines excerpt={excerpt} term={q} around={around} />
+            <Lines excerpt={excerpt} term={q} around={around} fitsScreen={fitsScreen} />
           ) : excerpt.hasExpired ? (
             <p className="empty mute">
               The log is older than the retention period, so any lines in it have been deleted. To
