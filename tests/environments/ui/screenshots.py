@@ -129,4 +129,4 @@ def test_take_screenshots(cloud, run_id, new_tab, tmp_path):
     for label, value in SCHEDULE.items():
         tab.main.get_by_label(label, exact=True).fill(value)
     tab.sees("At 03:30, every day")
-    take("schedule", 790)
+    take("schedule", 779)
