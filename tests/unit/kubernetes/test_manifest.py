@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
 from actors.backends.job_supervisor.pools.kubernetes.holding import PERMISSIONS
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
@@ -20,7 +21,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
 from actors.backends.job_supervisor.pools.kubernetes.script import REDIRECT
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Matches
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.launch import SecretValues, Work
+from actors.core.supervisor.launch import InPool, SecretValues, Work
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from tests.environments.kubernetes.holder import launch_of
 from tests.environments.pools.kubernetes_engine import guide_block
@@ -118,6 +119,19 @@ def test_a_script_does_not_notice_the_shell_in_front_of_it(shell, entrypoint, tm
     (tmp_path / "rc").write_text("echo rc")
     words = [word.replace(REDIRECT, "redirect") for word in spec["containers"][0]["args"]]
     assert run(words) == run(command)
+
+
+def test_a_secret_file_is_wherever_the_folder_of_its_job_is():
+    work = Work(directory="", chunks="", has_volume=True, first_folder="")
+    launch = replace(
+        launch_of("true", cwd="/app", folder="/held/files", work=work),
+        pool=InPool(secret_paths=("key", "/etc/key")),
+        secrets=SecretValues({}, ("one", "two")),
+    )
+    job = pod_manifest(HOLDER, KubernetesSettings(), "job/0/1", launch)["spec"]["containers"][0]
+    files = {e["mountPath"]: e["subPath"] for e in job["volumeMounts"] if e.get("readOnly")}
+    assert files.keys() == {"/jobd/work/key", "/app/key", "/etc/key"}
+    assert files["/app/key"] == files["/jobd/work/key"]
 
 
 def test_karpenter_spares_a_pod_unless_the_template_allows_an_eviction():

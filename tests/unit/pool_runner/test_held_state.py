@@ -12,7 +12,7 @@ from actors.backends.job_supervisor.pools.held_state import HeldState
 from actors.backends.job_supervisor.pools.port import Handover
 from actors.backends.ray_gateway.worker.archives import extract
 from actors.backends.reports.copy_report import read_report
-from actors.core.supervisor.launch import Launch
+from actors.core.supervisor.launch import Container, Launch
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
 from tests.support.small_disk import shrink_disk
@@ -26,8 +26,8 @@ def held(tmp_path):
     return tmp_path / "job/checkpoint"
 
 
-def receive(top, end=TAR_END, *, is_last=False):
-    launch = Launch(argv=(), checkpoint=str(top / "job/checkpoint"))
+def receive(top, end=TAR_END, *, is_last=False, argv=(), container=None):
+    launch = Launch(argv=argv, container=container, checkpoint=str(top / "job/checkpoint"))
     state = HeldState(Handover("a", launch, str(top), 0, may_start=False, instance=""))
     with state.receiving() as archive:
         archive.writelines([*state_pieces(list_state({"checkpoint": top / "worker"}, ())), end])
@@ -63,6 +63,23 @@ def test_an_absolute_link_into_the_state_follows_it_to_a_worker_and_back(held, t
     receive(tmp_path)
     assert (held / "latest").readlink() == held / "next"
     assert str((held / "outside").readlink()) == f"{held}-other"
+
+
+@pytest.mark.parametrize("argv", [("train",), ()], ids=["command", "container"])
+def test_a_link_from_a_pod_works_where_its_job_would_run_on_a_node(held, tmp_path, argv):
+    (tmp_path / "worker/latest").symlink_to("/jobd/checkpoint/good")
+    receive(tmp_path, argv=argv, container=Container(image="any"))
+    top = held if argv else "/jobd/checkpoint"
+    assert str((held / "latest").readlink()) == f"{top}/good"
+
+
+def test_a_file_that_was_edited_in_a_pod_stays_private(held, tmp_path):
+    (held / "good").chmod(0o600)
+    (edited := tmp_path / "worker/good").write_text("new")
+    edited.chmod(0o666)  # as the Pod has got it
+    os.utime(edited, (0, 1_500_000_000))
+    receive(tmp_path, container=Container(image="any"))
+    assert (held / "good").stat().st_mode & 0o777 == 0o600
 
 
 @pytest.mark.parametrize("name", ["", "checkpoint/link/x", "checkpoint/../x"])

@@ -101,7 +101,9 @@ class HeldState:
         self._key = handover.key
         self._is_other = is_other
         self._check_room = check_not_low if is_other else check_room
-        self._keeps_links = launch.container is not None or is_other
+        self._is_from_pod = launch.container is not None  # even for a command or a Python job
+        is_container = self._is_from_pod and not (launch.argv or launch.python)
+        self._keeps_links = is_container or is_other
         self._archive = Path(handover.directory, "other.tar" if is_other else "state.tar")
 
     def files(self) -> list[StateFile]:
@@ -229,6 +231,7 @@ class HeldState:
             old = (self.folders[top] / inner).lstat()
             if member.mtime in (old.st_mtime, int(old.st_mtime)):
                 time_ns = old.st_mtime_ns
+            if self._is_from_pod:
                 mode = old.st_mode if mode == open_to_all(old.st_mode) else mode
         os.utime(draft / member.name, ns=(time_ns, time_ns), follow_symlinks=False)
         if not member.issym():

@@ -349,6 +349,12 @@ def _started_in(directory: Directory, job: Json) -> Json:
     own: Json = {"workingDir": directory.start} if directory.start else {}
     if directory.is_second_mount:
         own["volumeMounts"] = [_mount(directory.start, script.ROOT + WORK[1:])]
+        taken = {each["mountPath"] for each in job["volumeMounts"]}
+        for each in job["volumeMounts"]:  # a secret file is a mount, which the folder doesn't have
+            path = each["mountPath"].replace(WORK, directory.start, 1)
+            is_secret = each["name"] == _FILES_VOLUME
+            if is_secret and each["mountPath"].startswith(f"{WORK}/") and path not in taken:
+                own["volumeMounts"].append(each | {"mountPath": path})
     return _merged(job, own)
 
 
