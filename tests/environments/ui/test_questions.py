@@ -38,9 +38,9 @@ def test_saved_work_gets_the_node_that_you_choose_and_waits_for_it(memory_tab):
     served.call("POST", "/nodes/pc/cordon", {})
     served.call("POST", "/triggers/backup/fire", {})
     tab.sees("Its node pc is drained or cordoned. To move it")
-    expect(tab.main.locator("header")).to_contain_text("is waiting")
+    expect(tab.main.locator("header")).to_contain_text("waiting for its node")
     tab.go("Definitions")
-    expect(tab.row("backup")).to_contain_text("is waiting")
+    expect(tab.row("backup")).to_contain_text("waiting for its node")
 
 
 def test_a_pause_names_the_jobs_that_it_would_end(memory_tab):

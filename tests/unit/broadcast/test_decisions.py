@@ -170,6 +170,14 @@ def test_without_wait_for_all_the_rest_is_cancelled_and_counts_no_more(w: World)
     assert w.shown == before and before["result"] == [1]
 
 
+def test_a_broadcast_is_empty_until_any_node_has_an_output(w: World) -> None:
+    w.begin()
+    w.succeed("a", None)
+    assert w.shown["is_empty"]
+    w.succeed("b", 0)
+    assert not w.shown["is_empty"]
+
+
 def test_a_rolling_broadcast_stops_at_the_first_failure(w: World) -> None:
     w.begin(wait_for_all=False, max_unavailable=1)
     assert list(w.jobs) == ["a"]

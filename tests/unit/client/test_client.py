@@ -17,6 +17,7 @@ import pytest
 from actors.core.job import Ending
 from actors.core.job.task_set import advance
 from actors.core.store.txn import Txn
+from actors.core.supervisor.log_record import MARKS_LOSS
 from actors.errors import (
     ActorUnavailable,
     AskTimeout,
@@ -154,6 +155,14 @@ def test_a_log_is_read_and_followed(door: Door, client: Client) -> None:
     door.do(door.node.end, attempt, FAILED)
     assert list(lines) == []
     assert data_of(client.logs(job)) == b"a\n\xff\n"
+
+
+def test_a_log_whose_middle_was_dropped_is_incomplete(door, client):
+    job = client.submit(SPEC)
+    attempt = door.do(door.node.start, job.id)
+    door.do(door.node.write_log, attempt, b"lines were dropped\n", flags=MARKS_LOSS)
+    with pytest.raises(Incomplete):
+        list(client.logs(job))
 
 
 def test_the_log_of_a_fan_out_has_all_its_tasks(door, client):

@@ -463,3 +463,8 @@ def test_scheduled_and_delayed_are_other_names_for_at_and_delay():
     assert job(trigger={"scheduled": at}) == job(trigger={"at": at})
     assert job(trigger={"delayed": "5m"}) == job(trigger={"delay": "5m"})
     assert "duplicates delay" in problems(trigger={"delay": "1m", "delayed": "5m"})[0]
+
+
+def test_a_container_has_a_command_or_a_script() -> None:
+    with pytest.raises(InvalidSpec, match="command and shell can't be combined"):
+        typed("container", image="alpine", command=["true"], shell="true")

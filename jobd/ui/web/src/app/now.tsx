@@ -21,8 +21,8 @@ const isInLine = ({ standing, state, reason }: QueuedJob) =>
   (standing === "waiting" && state !== "scheduled" && reason !== "suspended");
 
 function LastLine({ id }: { id: string }) {
-  const { data } = useApi("/jobs/{id}/logs", { id, tail: 1 }, { live: false, everyMs: 5000 });
-  const line = data?.items.flatMap(linesOf).at(-1);
+  const { data } = useApi("/jobs/{id}/logs", { id, tail: 5 }, { live: false, everyMs: 5000 });
+  const line = data?.items.flatMap(linesOf).findLast(({ text }) => !text.startsWith("::report "));
   return (
     line && (
       <code className="start mute">

@@ -66,7 +66,7 @@ export function DefinitionState(definition: Props) {
     activity,
     failure,
     STANDSTILLS[health?.state ?? ""],
-    wait?.problem,
+    wait && "waiting for its node",
     trouble,
     missed,
   ];
