@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from actors import limits
 from actors.core.disk.disk_users import DiskItem, Disks
-from actors.core.disk.item_text import freeing_advice, item_name
 from actors.core.job.display.display_name import display_name
 from actors.core.job.keeping import kept_until_ms
 from actors.core.store.view import View
 from actors.model import keys
 from jobd.api.base.stamp import stamp_or_none
+from jobd.api.view_builders.disk_item_text import freeing_advice, item_name
 from jobd.api.views.disk_views import DiskItemView, DiskReport, DiskView
 from jobd.api.views.workspace_views import WorkspacePathView
 

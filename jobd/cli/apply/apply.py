@@ -95,7 +95,7 @@ _set_option: Final = click.option(
 _pool_option: Final = click.option(
     "--pool",
     metavar="NAME",
-    help="Run the jobs in this pool, and the steps that have no node or pool of their own.",
+    help="Run the jobs and steps in this pool.",
 )
 
 

@@ -167,6 +167,8 @@ def _is_explained_by_log(job: dict[str, Any]) -> bool:
     """As with a local command, a single program's own stderr and exit code are enough."""
     from actors.core.spec.strict_shell import is_script_failure
 
+    if job.get("pool") and job["exit_code"] in (126, 127):  # a Pod logs no missing program
+        return False
     return job["reason"] == "exit" and not is_script_failure(job["detail"])
 
 

@@ -27,11 +27,11 @@ def trained(node, name):
 
 def test_a_workspace_loses_some_paths_and_then_goes(tab):
     node, workspace = tab.node, make_id(1, 1)
-    node.call("PUT", f"/workspaces/{workspace}", {"folder": "/home/ada/vision"})
+    node.call("PUT", f"/workspaces/{workspace}", {"folder": "/srv/vision"})
     job = node.ended(node.submit(name="fit", shell=EPOCHS, workspace={"id": workspace}))["id"]
     tab.log_in(disk_of(node, job))
-    tab.press("Free space", tab.row("/home/ada/vision"))
-    expect(tab.main.locator("h1")).to_have_text("/home/ada/vision")
+    tab.press("Free space", tab.row("/srv/vision"))
+    expect(tab.main.locator("h1")).to_have_text("/srv/vision")
     tab.press("Delete", tab.row("runs/3.pt"))
     expect(tab.dialog).to_contain_text("runs/3.pt (3 MiB)")
     tab.confirm()
@@ -50,10 +50,10 @@ def test_a_workspace_loses_some_paths_and_then_goes(tab):
     assert {"1.pt", "2.pt", "3.pt", "state"}.intersection(left) == {"1.pt", "2.pt"}
 
     tab.go("Workspaces")
-    row = tab.row("/home/ada/vision")
+    row = tab.row("/srv/vision")
     expect(row).to_contain_text(re.compile("node1.*3 MiB.*fit"))
     tab.press("Delete", row)
-    expect(tab.dialog).to_contain_text(re.compile("/home/ada/vision.*node1.*3 MiB"))
+    expect(tab.dialog).to_contain_text(re.compile("/srv/vision.*node1.*3 MiB"))
     tab.confirm()
     tab.sees("There are no workspaces")
     assert not list(node.data.glob("**/1.pt"))

@@ -54,6 +54,8 @@ FOLLOWED_ELSEWHERE = {
     "test_a_django_site_needs_only_a_narrow_token",
     "outdated_image": "integration/containers/test_image_tags.py::"
     "test_with_pull_missing_a_newer_latest_only_gets_a_warning",
+    "path_not_in_pod": "unit/cli/test_pool_refusals.py::"
+    "test_a_command_that_names_this_folder_is_refused_for_a_pod",
     "private_files_left_out": "unit/rules/test_client_notices.py::"
     "test_an_ordinary_sending_states_its_facts_without_a_warning",
     "ray_driver_holds_gpu": "environments/ray/test_twins.py::"

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from jobd.cli.jobs.job_ending import _log_line
 from tests.unit.cli.pools import BIG, lease
 from tests.unit.cli.refused_lines import KUBERNETES, RAY, TRAIN, printed_line
 
@@ -79,6 +80,8 @@ def test_a_command_that_names_this_folder_is_refused_for_a_pod(served, jobctl):
     jobctl("get", "backup", code=66)
     (line,) = re.findall(r"`jobctl (job create [^`]*)`", said)
     assert "--pool" not in line
+    jobctl(*shlex.split(line), code=0)
+    jobctl("delete", "backup", code=0)
     jobctl("job", "create", "--pool", "big", "--set=ignore=[path_not_in_pod]", *backup, code=0)
 
 
@@ -117,3 +120,10 @@ def test_a_sweep_of_containers_in_a_workspace_is_given_fresh_folders(jobctl, ima
     ran = jobctl("run", "-d", "--sweep", "n=1,2", "--workspace", ".", image, "--", "true")
     assert f"run{more} -d --sweep n=1,2 {image} -- true`" in " ".join(ran.err.split())
     assert not Path(".jobd-workspace").exists()
+
+
+def test_a_program_that_a_pod_lacks_is_named_without_a_terminal():
+    job = {"id": "j", "state": "failed", "reason": "exit", "pool": "big", "detail": "no /x"}
+    job |= {"sentence": "failed: no /x"}
+    assert _log_line(job | {"exit_code": 127}, is_evident=True) == "job j failed: no /x"
+    assert _log_line(job | {"exit_code": 1}, is_evident=True) == ""

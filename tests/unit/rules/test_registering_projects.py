@@ -185,7 +185,7 @@ def test_a_python_program_has_its_project(desk, served, monkeypatch):
             (file := Path(folder, "job.yaml")).write_text(json.dumps(edited()))
             jobs = [client.submit(file)]
             with monkeypatch.context() as patch:
-                patch.setattr(sys.modules["__main__"], "__file__", f"{folder}/main.py")
+                patch.setattr(sys.modules["__main__"], "__file__", f"{folder}/main.py", False)
                 jobs += [client.submit(edited()), client.submit(json.dumps(edited()))]
                 jobs += client.submit_many([edited()])
                 patch.delattr(sys.modules["__main__"], "__file__")  # as in a notebook

@@ -13,6 +13,7 @@ from actors.core.topic.batch import Record, decode, encode, placed, with_id
 from actors.core.topic.port import LogState, Write
 
 GOLDEN = Path(__file__).with_name("topic_log.txt")
+RELEASED = GOLDEN.with_name("topic_log_0.9.0.txt")  # its catalog lacks `removed_ms`
 RECORDS = [Record(5, 1000, b"key", b"value", (("name", b"x"),)), Record(6, 1001, None, None)]
 STATE = LogState(promised=3, epochs=((2, 5),), start=5, end=7, is_whole=True)
 
@@ -28,8 +29,8 @@ def files_of_a_log(directory: Path) -> dict[str, bytes]:
     return {**files, "journal.head": head[:56]}
 
 
-def golden() -> dict[str, bytes]:
-    lines = [line.split() for line in GOLDEN.read_text().splitlines()]
+def golden(file: Path = GOLDEN) -> dict[str, bytes]:
+    lines = [line.split() for line in file.read_text().splitlines()]
     return {name: bytes.fromhex(data) for name, data in lines}
 
 
@@ -39,9 +40,10 @@ def test_what_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     assert files_of_a_log(tmp_path / "topics") == golden()
 
 
-def test_what_was_written_is_read(tmp_path: Path) -> None:
+@pytest.mark.parametrize("file", [GOLDEN, RELEASED], ids=["current", "released"])
+def test_what_was_written_is_read(tmp_path: Path, file: Path) -> None:
     (tmp_path / "t-000").mkdir()
-    for name, data in golden().items():
+    for name, data in golden(file).items():
         (tmp_path / name).write_bytes(data)
     with closing(TopicFiles.open(tmp_path)) as log:
         assert log.state("t-000") == STATE
