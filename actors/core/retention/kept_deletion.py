@@ -12,12 +12,14 @@ from actors.model import keys
 
 def check_job_not_kept(view: View, job_id: str, now_ms: int) -> None:
     """Raise Conflict if a job is kept, or has taken over the checkpoint of a kept job."""
-    if kept_until_ms(view, job_id) > now_ms:
-        raise _refusal(f"job {job_id} is kept, so it was not deleted", job_id)
+    is_kept = kept_until_ms(view, job_id) > now_ms
     for earlier in _sharing_its_checkpoint(view, job_id):
         if kept_until_ms(view, earlier) > now_ms:
-            fact = f"job {job_id} continues the checkpoint of the kept job {earlier}"
+            subject = f"job {job_id} is kept, and" if is_kept else f"job {job_id}"
+            fact = f"{subject} continues the checkpoint of the kept job {earlier}"
             raise _refusal(f"{fact}, so it was not deleted", earlier)
+    if is_kept:
+        raise _refusal(f"job {job_id} is kept, so it was not deleted", job_id)
 
 
 def check_run_not_kept(view: View, run_id: str, now_ms: int) -> None:

@@ -33,6 +33,7 @@ from actors.core.supervisor.log_record import (
     LogRecord,
     line_count,
 )
+from actors.core.text.terminal import without_escapes
 from actors.errors import InvalidInput, NodeUnreachable, NotFound
 from actors.model import keys
 from actors.model.job import TERMINAL, Progress
@@ -190,7 +191,8 @@ async def last_text(gateway: Gateway, job_id: str) -> str:
     recent = partial(_recent, gateway, keys.attempt(job_id, 0, progress.n), node)
     page, _ = await last_lines(read, line_filter("", None), None, _LAST_LINES, recent)
     own = b"".join(each.data for each in page.records if _NAMES[each.stream] != "jobd")
-    return own.decode(errors="replace").strip().rpartition("\n")[2][-_LAST_CHARS:].strip()
+    text = without_escapes(own).decode(errors="replace").strip()
+    return text.rpartition("\n")[2][-_LAST_CHARS:].strip()
 
 
 async def _recent(gateway: Gateway, attempt: str, node: str | None) -> list[LogRecord]:

@@ -69,9 +69,10 @@ def test_a_kept_job_is_marked_and_goes_only_after_a_dialog_that_says_so(tab):
     tab.page.goto(f"/job?id={best}")
     expect(tab.main.locator("header")).to_contain_text("Kept")
     tab.press("Delete")
-    expect(tab.dialog).to_contain_text("This job is kept")
-    tab.tolerate("404")  # the page may hear of the deletion before it is left
+    tab.tolerate("404", "409")  # the page may hear of the deletion before it is left
     tab.confirm()
+    expect(tab.dialog).to_contain_text("is kept, so it was not deleted")
+    tab.press("Delete anyway", tab.dialog)
     expect(tab.dialog).to_have_count(0)
     assert not {best, other} & {job["id"] for job in tab.node.call("GET", "/jobs")["items"]}
 

@@ -66,8 +66,10 @@ def test_the_disk_names_the_job_of_artifacts_and_says_when_their_space_returns(t
     row = tab.row("Kept · artifacts")
     expect(row.get_by_role("link", name="best")).to_have_attribute("href", f"/job?id={job}")
     tab.press("Delete job", row)
-    expect(tab.dialog).to_contain_text("This job is kept")
+    tab.tolerate("409")
     tab.confirm()
+    expect(tab.dialog).to_contain_text("is kept, so it was not deleted")
+    tab.press("Delete anyway", tab.dialog)
     tab.sees(re.compile(r"3(\.0)? MiB of files that nothing uses.* in about \d+ minutes"))
     expect(tab.row("artifacts")).to_have_count(0)
 

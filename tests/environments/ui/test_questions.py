@@ -82,12 +82,13 @@ def test_a_rerun_after_finally_asks_whether_to_reuse_steps(tab):
 def test_a_job_that_continues_a_kept_checkpoint_goes_after_a_second_answer(tab):
     kept = tab.node.ended(tab.node.submit(**TRAINING))["id"]
     later = tab.node.ended(tab.node.call("POST", f"/jobs/{kept}/retry?resume=true")["id"])["id"]
-    tab.node.call("POST", f"/jobs/{kept}/keep", {})
+    for job in (kept, later):
+        tab.node.call("POST", f"/jobs/{job}/keep", {})
     tab.tolerate("404", "409")
     tab.log_in(f"/job?id={later}")
     tab.press("Delete")
     tab.confirm()
-    expect(tab.dialog).to_contain_text("continues the checkpoint of the kept job")
+    expect(tab.dialog).to_contain_text("is kept, and continues the checkpoint of the kept job")
     tab.press("Delete anyway", tab.dialog)
     expect(tab.main.locator("h1")).to_have_text("Jobs")
     assert later not in [job["id"] for job in tab.node.call("GET", "/jobs")["items"]]

@@ -19,7 +19,7 @@ def test_a_voter_with_a_worker_does_not_run_on_its_own(new_tab, tmp_path):
 
 
 def test_a_broadcast_of_a_command_shows_the_last_lines(tab):
-    spec = {"name": "ask", "type": "command", "shell": "echo first; echo last words"}
+    spec = {"name": "ask", "type": "command", "shell": r"printf 'first\n\033[32mlast words\n'"}
     broadcast = tab.node.call("POST", "/broadcast", spec)["group_id"]
     assert "(log) last words" in Jobctl(tab.node.data)("broadcast", "get", broadcast).text
     tab.log_in(f"/broadcast?id={broadcast}")
@@ -29,7 +29,7 @@ def test_a_broadcast_of_a_command_shows_the_last_lines(tab):
 
 def test_the_folder_of_a_workspace_has_no_date(tab, tmp_path):
     jobctl = Jobctl(tab.node.data, tmp_path)
-    job = jobctl("run", "-d", "--workspace", ".", "--get", "none", "--", "true").text.strip()
+    job = jobctl("run", "-d", "--workspace", ".", "--get", "missing", "--", "true").text.strip()
     tab.node.ended(job)
     assert "until you delete the workspace" in jobctl("job", "download", job).err
     tab.log_in(f"/job?id={job}&tab=files")

@@ -378,11 +378,10 @@ interface DeleteProps {
   id?: string;
   title?: string;
   context?: ReactNode;
-  command?: Command;
 }
 
 /** Delete the object of this page, and go to its list. */
-export function Delete({ noun, name, id = name, title, context, command }: DeleteProps) {
+export function Delete({ noun, name, id = name, title, context }: DeleteProps) {
   return (
     <Action
       label="Delete"
@@ -396,7 +395,7 @@ export function Delete({ noun, name, id = name, title, context, command }: Delet
         </>
       }
       scopes={["write"]}
-      command={() => command ?? remove(noun, id)}
+      command={() => remove(noun, id)}
       goTo={() => pageOfList(noun)}
     />
   );

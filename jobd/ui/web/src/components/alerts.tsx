@@ -53,10 +53,20 @@ export function NewAlert({ taken }: { taken: string[] }) {
   );
 }
 
-export function ChangeUrl({ name, spec }: HookDetail) {
-  const { alert } = spec as { alert?: { to?: { secret?: string } } };
+const hasOwnSecret = ({ name, spec }: HookDetail) =>
+  (spec as { alert?: { to?: { secret?: string } } }).alert?.to?.secret === OWN_SECRET + name;
+
+export const SecretGoesToo = (hook: HookDetail) =>
+  hasOwnSecret(hook) && (
+    <p className="ask">
+      This also deletes the secret {OWN_SECRET + hook.name}, unless something else needs it.
+    </p>
+  );
+
+export function ChangeUrl(hook: HookDetail) {
+  const { name } = hook;
   return (
-    alert?.to?.secret === OWN_SECRET + name && (
+    hasOwnSecret(hook) && (
       <Action
         label="Change URL"
         title={`Change the URL of ${name}`}

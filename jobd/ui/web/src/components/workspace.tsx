@@ -31,7 +31,7 @@ export function DeleteWorkspace({
       label="Delete"
       destructive
       title="Delete the workspace with all of its files"
-      note="Your local files and the artifacts of its jobs stay. This can't be undone."
+      note="This includes the checkpoints and files that kept jobs have written there. Your local files and the artifacts of its jobs stay. This can't be undone."
       context={
         <Facts
           facts={{

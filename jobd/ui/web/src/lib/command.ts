@@ -51,13 +51,6 @@ export const remove = (noun: string, key: string, action = "delete"): Command =>
   jobctl: [noun, action, key],
 });
 
-/** Delete a job that is kept. */
-export const removeKept = (id: string): Command => ({
-  method: "DELETE",
-  path: url("/jobs/{id}", { id, even_if_kept: true }),
-  jobctl: ["job", "delete", id, "--even-if-kept"],
-});
-
 export const submitJob = (spec: string, format = yaml): Command => ({
   method: "POST",
   path: "/jobs",

@@ -1,7 +1,7 @@
 "use client";
 
 import { Action, Delete } from "@/components/action";
-import { ChangeUrl, SendTest } from "@/components/alerts";
+import { ChangeUrl, SecretGoesToo, SendTest } from "@/components/alerts";
 import { Definition } from "@/components/definition/editor";
 import { EventFeed } from "@/components/events";
 import { Empty, SpecWarnings } from "@/components/feedback";
@@ -92,7 +92,7 @@ export default function Hook() {
               {!hook.starts && <SendTest name={name} />}
               <More>
                 <ChangeUrl {...hook} />
-                <Delete noun="hook" name={name} />
+                <Delete noun="hook" name={name} context={<SecretGoesToo {...hook} />} />
               </More>
             </>
           }

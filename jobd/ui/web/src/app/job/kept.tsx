@@ -49,7 +49,11 @@ export function Keep({ job }: { job: JobDetail }) {
     <Action
       label="Keep"
       title={`Keep ${displayName(job)}`}
-      note="The job stays with its artifacts, folders, checkpoints and logs, even if a disk runs short."
+      note={
+        job.spec.workspace
+          ? "The job stays with its artifacts and logs, even if a disk runs short. Its other files belong to the workspace, where later runs can change them."
+          : "The job stays with its artifacts, folders, checkpoints and logs, even if a disk runs short."
+      }
       scopes={["write"]}
       fields={{
         duration: {

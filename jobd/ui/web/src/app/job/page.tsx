@@ -19,7 +19,6 @@ import { Elapsed, Id, Snippet, Time, useNodeName, Value } from "@/components/tex
 import { RecordsLink } from "@/components/topic/consumer";
 import { JobTrend } from "@/components/trend";
 import { hasPage, pageOf, pageOfComparison, pageOfGroup, useParams } from "@/lib/address";
-import { removeKept } from "@/lib/command";
 import { bytes, displayName, duration, pairs, shortId, tally } from "@/lib/format";
 import { mapOf } from "@/lib/maps";
 import { useApi } from "@/lib/queries";
@@ -55,15 +54,7 @@ function Actions({ job }: { job: JobDetail }) {
           name={name}
           id={id}
           title={job.is_kept ? `Delete kept job ${name}` : undefined}
-          command={job.is_kept ? removeKept(id) : undefined}
-          context={
-            <>
-              {job.is_kept && (
-                <p className="ask">This job is kept. This deletes it anyway, with its files.</p>
-              )}
-              {hasCheckpoint(job) && <p className="ask">This also deletes the checkpoint.</p>}
-            </>
-          }
+          context={hasCheckpoint(job) && <p className="ask">This also deletes the checkpoint.</p>}
         />
       </RunAgain>
     );

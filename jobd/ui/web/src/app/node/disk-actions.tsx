@@ -5,7 +5,7 @@ import { useJobName } from "@/components/job/job-link";
 import { prose } from "@/components/text";
 import { pageOf } from "@/lib/address";
 import { json } from "@/lib/api";
-import { remove, removeKept, verb } from "@/lib/command";
+import { remove, verb } from "@/lib/command";
 import { bytes, sentence } from "@/lib/format";
 import type { DiskItemView, DiskReport } from "@/lib/schema";
 
@@ -70,9 +70,8 @@ function DeleteOfJob({ node, item }: Props) {
       destructive
       title={`Delete ${is_kept ? "kept job" : "job"} ${text}`}
       note={`This deletes the job with its logs, artifacts and checkpoints. Files that other jobs use stay. ${IRREVERSIBLE}`}
-      context={is_kept && <p className="ask">This job is kept. This deletes it anyway.</p>}
       scopes={["write"]}
-      command={() => (is_kept ? removeKept(id) : remove("job", id))}
+      command={() => remove("job", id)}
     />
   );
 }

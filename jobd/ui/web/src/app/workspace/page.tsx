@@ -42,7 +42,7 @@ function Contents({ workspace }: { workspace: WorkspaceView }) {
       />
       {node && !workspace.away && (
         <>
-          <LargestPaths id={id} node={node.id} />
+          <LargestPaths key={`${runs.length} ${size_bytes}`} id={id} node={node.id} />
           <NamedPaths id={id} />
         </>
       )}

@@ -5,13 +5,13 @@ import type { ReactNode } from "react";
 import { useApi } from "@/lib/queries";
 import type { JobView } from "@/lib/schema";
 import { State } from "../state";
-import { Elapsed, Time } from "../text";
+import { Elapsed, Time, withCode } from "../text";
 
 function Sentence({ job, state, children }: { job: JobView; state: string; children?: ReactNode }) {
   return (
     <span className="sentence" title={job.sentence}>
       <State state={state}>
-        {job.sentence || job.state}
+        {withCode(job.sentence || job.state)}
         {children}
       </State>
     </span>
