@@ -10,6 +10,8 @@ from tests.integration.node_process import NodeProcess, until
 def test_run_again_is_disabled_after_the_eviction(new_tab, tmp_path) -> None:
     node = NodeProcess(tmp_path / "data")
     node.lower(TERMINAL_KEEP_S=1, FINISHED_KEEP_S=1)
+    # The pipeline's health must be recorded before its run is evicted.
+    node.patch("from actors.controllers import health; health._IDLE_S = 0.2")
     try:
         job = node.start().submit(shell="exit 1")
         steps = {"a": {"type": "command", "cmd": "false"}}

@@ -42,7 +42,9 @@ def test_a_phone_changes_the_starting_order(memory_tab):
     tab.log_in("/queue")
     sees_order(tab, "busy", "urgent", "middle", "low")
     expect(entry(tab, "middle")).to_contain_text("queued · #2 · priority 50")
-    expect(entry(tab, "busy").locator("[popover] button")).to_have_text(["Hold", "Update"])
+    expect(entry(tab, "busy").locator("[popover] button")).to_have_text(
+        ["Hold", "Update", "Cancel"]
+    )
     assert tab.page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
     steer(tab, "low", "Run next")
