@@ -23,8 +23,15 @@ HAND_WRITTEN_REFERENCE = {
 }
 
 
+def test_the_readme_has_at_most_1_100_words() -> None:
+    assert words_in(ROOT / "README.md") <= 1_100, TOO_LONG
+
+
 def test_the_rules_fit_on_one_page() -> None:
-    assert words_in(DOCS / "start" / "rules.md") <= 900, TOO_LONG
+    rules = DOCS / "start" / "rules.md"
+    assert words_in(rules) <= 500, TOO_LONG
+    exceptions = re.findall(r"\bexcept", rules.read_text("utf-8"), re.IGNORECASE)
+    assert len(exceptions) <= 3, "Word the rule so that it holds."
 
 
 def test_the_manual_has_at_most_50_000_words() -> None:

@@ -1,4 +1,4 @@
-"""The README's scheduled job runs as written on a blank machine, and its alert arrives."""
+"""The manual's first schedule runs as written on a blank machine, and its alert arrives."""
 
 import re
 import shutil
@@ -11,6 +11,7 @@ from tests.support.machines.machine import machines
 
 pytestmark = pytest.mark.timeout(1200)
 
+PAGE = "docs/start/first-job.md"
 # Stands in for ntfy, and writes each message to its output.
 _RECEIVER = """
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -44,15 +45,15 @@ def test_the_backup_is_restored_and_a_failure_is_reported(tmp_path):
         def typed(commands, code=0):
             return pc.run(_TERMINAL + commands, user="ann", code=code)
 
-        typed(example("README.md", "job create backup"))
+        typed(example(PAGE, "job create backup"))
         assert "Begin" in typed(_RESTORED_LOG)
 
         # The commands can be repeated, and on a repository of another user, as a service sees it.
         typed(f"{commit} --allow-empty -m Second; sudo chown -R root .git")
-        typed(example("README.md", "job create backup"))
+        typed(example(PAGE, "job create backup"))
         assert "Second" in typed(_RESTORED_LOG)
 
-        alert = re.findall("`(jobctl alert add .*?)`", (CHECKOUT / "README.md").read_text())[0]
+        alert = re.findall("`(jobctl alert add .*?)`", (CHECKOUT / PAGE).read_text())[0]
         typed(alert.replace("ntfys://ntfy.example.org", "ntfy://127.0.0.1:8099"))
         typed("mv .git moved; jobctl start backup --wait", code=2)
         pc.wait_for("grep -q 'No such file' messages", user="ann")
