@@ -34,6 +34,7 @@ routes that are marked `narrow`, and only for its grants and its own runs.
 | `read` | see jobs, logs, events and other data, but not secrets |
 | `run` | submit, cancel and retry jobs |
 | `write` | change anything else; objects that start jobs or send secrets also need `run` |
+| `host` | with `run`, submit and change work that isn't [confined](access.md#without-host) |
 | `admin` | do all of the above, manage tokens and secrets, and query the history |
 
 The `Host` header of every request must be 127.0.0.1, localhost, [::1], the host in `http.bind` or

@@ -93,7 +93,7 @@ def create(
 ) -> None:
     """Create a job.
 
-    A command given as one string with spaces runs in `sh -c`. Arguments after `--` are passed to
+    A command given as one string with spaces runs in Bash. Arguments after `--` are passed to
     the program unchanged. With --cron or --every, this creates a schedule called NAME. With
     --on-event, it creates a trigger.
 
