@@ -38,8 +38,8 @@ def test_the_manual_has_at_most_50_000_words() -> None:
     assert words_in(*MANUAL) <= 50_000, TOO_LONG
 
 
-def test_the_hand_written_reference_has_fewer_than_70_000_words() -> None:
-    assert sum(len(text.split()) for text in HAND_WRITTEN_REFERENCE.values()) < 70_000, TOO_LONG
+def test_the_hand_written_reference_has_at_most_57_595_words() -> None:
+    assert sum(len(text.split()) for text in HAND_WRITTEN_REFERENCE.values()) <= 57_595, TOO_LONG
 
 
 def test_each_hand_written_reference_page_opens_with_an_example() -> None:
