@@ -5,6 +5,7 @@ This needs no knowledge of the nodes' configuration, so `supervisor/pools/kinds.
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Iterator
 from typing import Any, Final
@@ -111,6 +112,9 @@ def _refused_in_pods(written: Values) -> Iterator[tuple[str, str]]:
     """Yield the keys that a Pod supports with other values, each with its explanation."""
     if written.get("stdin") == "input":
         yield "stdin", "`stdin: input`: read the file $JOBD_INPUT instead"
+    if resumes_in_root(written):
+        remedy = "leave out cwd, and the job starts in a folder that is kept"
+        yield "cwd", f"cwd: the next attempt can't get the files of / back, so {remedy}"
     if written.get("init") is False:
         yield "init", "`init: false`: the Pod's own init process is always process 1"
     if not re.fullmatch(r"[0-9]+(:[0-9]+)?", str(written.get("user") or 0)):
@@ -123,6 +127,12 @@ def _refused_in_pods(written: Values) -> Iterator[tuple[str, str]]:
         yield "files", "datasets: add a volume with the data to the pool's pod_template"
     if "host-gateway" in str(written.get("extra_hosts")):
         yield "extra_hosts", "host-gateway: a Pod doesn't run on a JobD node, so give an address"
+
+
+def resumes_in_root(written: Values) -> bool:
+    """Return whether a resumable job starts in `/`, where its folder can't be mounted."""
+    is_root = not posixpath.normpath(str(written.get("cwd") or ".")).strip("/")
+    return is_root and bool(_at(written, "checkpoint.folder"))
 
 
 def _at(value: Any, key: str) -> Any:

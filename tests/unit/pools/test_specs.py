@@ -39,6 +39,8 @@ def test_a_pool_is_the_executor():
         (COMMAND | {"expires": "1h"}, "expires"),
         (COMMAND | {"user": "ada"}, "user"),
         (CONTAINER | {"volumes": ["/a:/b"]}, "volumes"),
+        (CONTAINER | {"cwd": "/", "checkpoint": {"folder": True}}, "cwd"),
+        (CONTAINER | {"cwd": "//app/..", "checkpoint": {"folder": True}}, "cwd"),
         (CONTAINER | {"resources": {"gpu": {"model": "A100"}}}, "resources.gpu.model"),
     ],
 )

@@ -6,6 +6,7 @@ import shlex
 from pathlib import Path
 from typing import Any, Final
 
+from actors.core.spec.pools import resumes_in_root
 from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.notice import Refusal
 from jobd.cli.base.client import Client
@@ -17,7 +18,8 @@ from jobd.client.endpoints import Ops
 from jobd.notices import ignoring, report
 
 _OF_BUILDS: Final = ("--build", "--build-arg", "--target", "--dockerfile")
-_OF_CONTAINERS: Final = ("--image", "-v", "--volume", "-w", "--workdir", "--cwd", "-t", "--type")
+_OF_CWD: Final = ("-w", "--workdir", "--cwd")
+_OF_CONTAINERS: Final = ("--image", "-v", "--volume", *_OF_CWD, "-t", "--type")
 
 _Spec = dict[str, Any]
 
@@ -37,6 +39,9 @@ def check_pool(client: Client, typed: TypedLine, spec: _Spec) -> None:
         cause, remedy = "runs no containers", _as_command(typed, spec) + caveat
     elif spec.get("build"):
         cause, remedy = "builds no images", _with_pushed_image(typed, spec) + caveat
+    elif resumes_in_root(spec):
+        cause = "can't give a resumable job the files of / back"
+        remedy = f"Run `{_without(typed, *_OF_CWD).with_flags()}`.{caveat}"
     elif refused:
         cause, remedy = f"can't use {refused}", f"Run `{typed.with_flags()}`, or use a node."
     else:
