@@ -13,11 +13,11 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from actors.backends.machine.proc import lineage, name_of
 from actors.backends.ray_gateway import ROOT
 from actors.backends.ray_gateway.gateway import Gateway
 from actors.backends.ray_gateway.ray_cluster import RayCluster
 from actors.backends.ray_gateway.start_permits import StartPermits
-from actors.backends.ray_gateway.worker.family import parent_and_session
 from actors.limits import RAY_SILENT_S
 
 
@@ -51,16 +51,14 @@ def _outlive_supervisor() -> None:
     """
 
     def watch(raylet: int) -> None:
-        while parent_and_session(raylet) is not None:
+        while name_of(raylet):
             time.sleep(1)
         os.kill(os.getpid(), signal.SIGKILL)
 
-    pid = os.getpid()
-    with suppress(OSError):  # without a raylet above it, it ends with its supervisor
-        while Path(f"/proc/{pid}/comm").read_text() != "raylet\n":
-            pid, _ = parent_and_session(pid) or (0, 0)
+    with suppress(OSError, StopIteration):  # without a raylet above it, it ends with its supervisor
+        raylet = next(pid for pid in lineage(os.getpid()) if name_of(pid) == "raylet")
         os.setsid()
-        threading.Thread(target=watch, args=(pid,), daemon=True).start()
+        threading.Thread(target=watch, args=(raylet,), daemon=True).start()
 
 
 def main(port: int) -> None:

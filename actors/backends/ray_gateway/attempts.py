@@ -115,7 +115,7 @@ class Attempts:
             record.finish(reason="spawn", obstacle="files", detail=error)
             return
         self._queued[record.key] = record, demand
-        folder = (record.launch and record.launch.get("folder")) or record.key
+        folder = record.launch["folder"] if record.launch else record.key
         try:
             for _ in range(_TASKS):
                 end = await self._cluster.run(record.key, record.ticket, demand, folder)
@@ -152,7 +152,7 @@ class Attempts:
         if error := await _arrival(record, archive):
             return error
         record.files = archive.blob
-        if record.launch and record.launch.get("state"):
+        if record.launch and record.launch["state"]:
             if digest := shared_digest(archive.blob):
                 error = await self._add_shared_files(record, archive.blob, digest)
             if not error:  # for a holder that adopts it before its first save

@@ -28,17 +28,15 @@ from actors.backends.ray_gateway.reporter import Reporter
 from actors.backends.ray_gateway.start_permits import StartPermits
 from actors.backends.ray_gateway.storage import Blob, Contents
 from actors.backends.ray_gateway.wire import (
-    ESSENTIAL_KEYS,
     PROTOCOL,
-    SHARED_FILES,
     Channel,
     Failed,
     Launch,
     Message,
-    Watchdog,
     archives_of,
     cancel,
     in_time,
+    until_first,
 )
 from actors.limits import (
     DISK_LOW_FLOORS,
@@ -50,6 +48,8 @@ from actors.limits import (
 _FIRST_BYTES: Final = 4096  # of the message that precedes authentication
 _STRANGERS: Final = 1024  # connections that haven't authenticated yet; more are closed
 _LOOK_S: Final = 30.0  # between two lists of its attempts, and two checks whether it is unused
+# A holder of 0.9.0 uses only the features that the `welcome` lists.
+_FEATURES: Final = ("secret_files", "datasets", "state", "packages", "shared_files")
 
 
 class Gateway:
@@ -136,31 +136,25 @@ class Gateway:
             if (part := first["part"]) in results:
                 await _send(channel, results[part])
             else:
-                copies = record.copies[part]
-                await _send(channel, copies.numbered(first.get("number", copies.count)))
+                await _send(channel, record.copies[part].numbered(first["number"]))
 
     # -- the holder
 
     async def _serve_holder(self, channel: Channel, epoch: int) -> None:
         if self._holder is not None:
             self._holder.channel.abort()
-        holder, watchdog = Reporter(channel), Watchdog(channel)
+        holder = Reporter(channel)
         self._holder, self._epoch = holder, epoch
         keys = list(self.attempts.records)
         channel.post(
-            "welcome",
-            protocol=PROTOCOL,
-            version=self._version,
-            keys=keys,
-            understands=(*ESSENTIAL_KEYS, SHARED_FILES),
+            "welcome", protocol=PROTOCOL, version=self._version, keys=keys, understands=_FEATURES
         )
-        helpers = [asyncio.create_task(holder.run()), asyncio.create_task(watchdog.run())]
+        helpers = [asyncio.create_task(holder.run()), asyncio.create_task(channel.watch())]
         try:
             while True:
                 message, data = await channel.receive()
                 if self._holder is not holder or self._is_retired:
                     return
-                watchdog.heard()
                 self._obey(holder, message, data)
         finally:
             if self._holder is holder:
@@ -180,8 +174,7 @@ class Gateway:
                 for each in self.attempts.records.values():
                     _ask_for_files(holder.channel, each)
             case "kill" if record is not None and record.end is None:
-                is_ctrl_c = message.get("is_ctrl_c", False)
-                record.kill(message["reason"], message["grace_s"], is_ctrl_c=is_ctrl_c)
+                record.kill(message["reason"], message["grace_s"], is_ctrl_c=message["is_ctrl_c"])
             case "forget":
                 holder.forget(message["key"])
                 self.attempts.forget(message["key"])
@@ -242,7 +235,7 @@ class Gateway:
     async def _supply(self, channel: Channel, record: Record, launch: Launch) -> None:
         """Send the archives that a keeper wants, and get those from the holder that are missing."""
         record.is_receiving_files = True
-        names = {e["digest"]: f"the dataset {e['name']} is" for e in launch.get("datasets", ())}
+        names = {e["digest"]: f"the dataset {e['name']} is" for e in launch["datasets"]}
         record.wait_for("its Ray worker is preparing its files")
         while (message := (await channel.receive())[0])["op"] == "want":
             if message["digest"] not in archives_of(launch):
@@ -261,18 +254,10 @@ class Gateway:
         archive = record.archive = self.attempts.archive(digest)
         if self._holder is not None:
             _ask_for_files(self._holder.channel, record)
-        await _either(archive.is_settled, record.has_ended)
+        await until_first(archive.is_settled.wait(), record.has_ended.wait())
         if archive.error and record.end is None:
             record.abandon(reason="spawn", obstacle="files", detail=archive.error)
         return archive.blob
-
-
-async def _either(*events: asyncio.Event) -> None:
-    waits = [asyncio.create_task(event.wait()) for event in events]
-    try:
-        await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
-    finally:
-        await cancel(*waits)
 
 
 def _ask_for_files(channel: Channel, record: Record) -> None:

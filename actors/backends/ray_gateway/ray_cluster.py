@@ -80,15 +80,16 @@ def _run(
     """The task. Its process has the variables with which Ray was started on that worker."""
     settings = None
     with suppress(OSError, ValueError):
-        is_isolated = (
-            "/ray-node" in Path("/proc/self/cgroup").read_text()
-        )  # Ray then has other limits
+        is_isolated = "/ray-node" in Path("/proc/self/cgroup").read_text()  # with other limits
         if config is not None and not is_isolated:
             settings = {
                 name: float(config.get(name, os.environ.get(f"RAY_{name}", default)))
                 for name, default in RAY_DEFAULTS.items()
             }
-    facts = RayFacts(ray.get_runtime_context().gcs_address, settings)
+    # Ray sets variables such as CUDA_VISIBLE_DEVICES and OMP_NUM_THREADS for each task.
+    devices = {name: value for name, value in os.environ.items() if "_VISIBLE_" in name}
+    threads = {name: value for name, value in os.environ.items() if "_NUM_THREADS" in name}
+    facts = RayFacts(ray.get_runtime_context().gcs_address, settings, devices, threads)
     return run_attempt(host, port, key, ticket, folder, facts)
 
 

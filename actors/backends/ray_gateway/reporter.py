@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from actors.backends.ray_gateway.record import Record
-from actors.backends.ray_gateway.wire import INSTALLER, OTHER, STATE, STDERR, Channel
+from actors.backends.ray_gateway.wire import OTHER, STATE, Channel
 from actors.limits import INLINE_OUTPUT_BYTES
 
 # A holder of 0.9.0 would take any `copied` for one of saved state.
@@ -82,10 +82,7 @@ class Reporter:
             reported.copies[part], reported.notes[part] = copies.count, copies.note
         if reported.position < record.log.end:
             for position, stream, data in record.log.read(reported.position):
-                if stream == INSTALLER:  # an older holder knows only the job's two streams
-                    post("wrote", data, key=key, position=position, stream=STDERR, is_progress=True)
-                else:
-                    post("wrote", data, key=key, position=position, stream=stream)
+                post("wrote", data, key=key, position=position, stream=stream)
                 reported.position = position + len(data)
         if reported.position < record.log.end:
             self.changed(record)

@@ -36,11 +36,8 @@ PROTOCOL: Final = 1
 PIECE_BYTES: Final = 256 * 1024
 PING_S: Final = 5.0
 STDERR: Final = 2
-INSTALLER: Final = 3  # a keeper's stream for the output of an installation
+INSTALLER: Final = 3  # the stream for the output of an installation: the port's `PROGRESS_STREAM`
 NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
-# The additions to a launch that a gateway must not ignore. Its `welcome` lists those that it knows.
-ESSENTIAL_KEYS: Final = ("secret_files", "datasets", "state", "packages")
-SHARED_FILES: Final = "shared_files"  # is in that list too if it can read an `Outline`
 STATE: Final = "state"  # the two parts of a job's files that have copies
 OTHER: Final = "other"
 _LENGTHS: Final = struct.Struct(">II")
@@ -85,31 +82,16 @@ class State(TypedDict):
     copy_every_s: float
 
 
-class _Project(TypedDict, total=False):
-    packages: Packages | None  # a holder of 0.4.0 doesn't send it
-
-
-class Program(_Project):
+class Program(TypedDict):
     """The part of a launch that decides the job's environment and its command line."""
 
     argv: list[str]
+    packages: Packages | None
     python: Python | None
     secrets: list[str]  # the variables that have them
 
 
-class _Additions(TypedDict, total=False):
-    """The keys of a launch that a holder of 0.4.0 doesn't send."""
-
-    has_result_files: bool  # a function's large values may travel with its artifacts
-    secret_files: dict[str, str]  # the values, by their paths
-    datasets: list[Dataset]
-    state: State | None
-    folder: str  # the key that names its directory, if that is not the attempt's own
-    folder_terms: tuple[int, int] | None  # a `FolderTerms`
-    copy_every_s: float  # for the other files
-
-
-class Launch(Program, _Additions):
+class Launch(Program):
     """What a task runs. A limit of 0 means no limit. The job's input is the data of the frame."""
 
     environment: dict[str, str]  # with the values of the secrets
@@ -129,6 +111,13 @@ class Launch(Program, _Additions):
     output_bytes: int
     files: str  # the digest of its files, if it has any
     artifacts: list[str]
+    has_result_files: bool  # a function's large values may travel with its artifacts
+    secret_files: dict[str, str]  # the values, by their paths
+    datasets: list[Dataset]
+    state: State | None
+    folder: str  # the key that names its directory
+    folder_terms: tuple[int, int] | None  # a `FolderTerms`
+    copy_every_s: float  # for the other files; a holder of 0.9.0 leaves it out
 
 
 def in_pieces(parts: Iterable[bytes | memoryview]) -> Iterator[bytes]:
@@ -145,7 +134,7 @@ def in_pieces(parts: Iterable[bytes | memoryview]) -> Iterator[bytes]:
 
 def archives_of(launch: Launch) -> list[str]:
     """Return the digests of the archives that a keeper may want."""
-    datasets = (each["digest"] for each in launch.get("datasets", ()))
+    datasets = (each["digest"] for each in launch["datasets"])
     return list(filter(None, (launch["files"], *datasets)))
 
 
@@ -163,6 +152,7 @@ class Channel:
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader = reader
         self._writer = writer
+        self._silent_s = 0.0
         self._draining = asyncio.Lock()  # Python 3.10 allows only one task to wait for room
         connection = self._socket = writer.get_extra_info("socket")
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -210,6 +200,7 @@ class Channel:
             message = None
         if not isinstance(message, dict) or not isinstance(message.get("op"), str):
             raise Broken("the other side sent something that isn't a message")
+        self._silent_s = 0.0
         return message, body[text_bytes:]
 
     async def pieces(self) -> AsyncIterator[bytes]:
@@ -219,34 +210,18 @@ class Channel:
         if received[0]["op"] != "done":
             raise Failed(received[0].get("detail", ""))
 
-    def close(self) -> None:
-        """Close the connection after all that was sent."""
-        self._writer.close()
+    async def watch(self) -> None:
+        """Send pings, and abort a silent connection. A pause of this process doesn't count."""
+        while self._silent_s < RAY_SILENT_S:
+            self.post("ping")
+            await asyncio.sleep(PING_S)
+            self._silent_s += PING_S
+        self.abort()
 
     def abort(self) -> None:
         """Close the connection at once, even if it is already closed."""
         with suppress(AttributeError):  # Python 3.11.2 raises it for a TLS connection that is gone
             self._writer.transport.abort()
-
-
-class Watchdog:
-    """Aborts a connection over which nothing has arrived between several of its pings."""
-
-    def __init__(self, channel: Channel) -> None:
-        self._channel = channel
-        self._silent_s = 0.0
-
-    def heard(self) -> None:
-        """Note that a message has arrived."""
-        self._silent_s = 0.0
-
-    async def run(self) -> None:
-        """Send pings until the connection is silent. A pause of this process doesn't count."""
-        while self._silent_s < RAY_SILENT_S:
-            self._channel.post("ping")
-            await asyncio.sleep(PING_S)
-            self._silent_s += PING_S
-        self._channel.abort()
 
 
 async def in_time(step: Awaitable[T]) -> T:
@@ -262,6 +237,16 @@ async def cancel(*tasks: asyncio.Task[Any]) -> None:
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def until_first(*steps: Awaitable[object]) -> None:
+    """Run steps until one of them returns or raises, and then end the others."""
+    tasks = list(map(asyncio.ensure_future, steps))
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        next(task for task in tasks if task.done()).result()
+    finally:
+        await cancel(*tasks)
 
 
 def pinning(certificate: str) -> ssl.SSLContext:

@@ -124,9 +124,6 @@ class Holder:
     def warned(self, key, notice):
         self.noted(key, notice.line)
 
-    def left_behind(self, key, text):
-        self.noted(key, text)
-
     def ended(self, key, end):
         self.ends[key] = end
 

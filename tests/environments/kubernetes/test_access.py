@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from actors.backends.job_supervisor.pools.errors import PoolError
 from actors.backends.job_supervisor.pools.kubernetes import access
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from tests.integration.node_process import until
 from tests.unit.kubernetes.kubeconfigs import plugin, write

@@ -126,8 +126,8 @@ class Holder:
     def wrote(self, key, position, stream, data):
         self.logs[key] += data
 
-    def left_behind(self, key, text):
-        self.warnings[key] = text
+    def warned(self, key, notice):
+        self.warnings[key] = notice.text
 
     def ended(self, key, end):
         self.ends[key] = end

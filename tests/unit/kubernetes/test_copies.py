@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from actors.backends.job_supervisor.pools import copying
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.core.files.patterns import Patterns
@@ -30,7 +30,7 @@ def fetch(api, directory):
     work = Work(
         directory=str(directory), chunks="", has_volume=True, first_folder="", artifacts=("out",)
     )
-    return asyncio.run(Transfers(Sidecars(api)).fetch_artifacts(POD, Launch(argv=(), work=work)))
+    return asyncio.run(Transfers(Sidecars(api), POD).fetch_artifacts(Launch(argv=(), work=work)))
 
 
 def test_a_fetched_artifact_matches_its_pattern(tmp_path):
@@ -62,7 +62,7 @@ def test_a_copy_that_keeps_breaking_is_given_up(tmp_path):
     assert not list(tmp_path.iterdir())
     launch = Launch(argv=(), input_json=b"1")
     with pytest.raises(copying.CopyError, match="POOL_COPY_TRIES"):
-        asyncio.run(Transfers(Sidecars(Exec(CUT, CUT, CUT))).copy_in(POD, launch, []))
+        asyncio.run(Transfers(Sidecars(Exec(CUT, CUT, CUT)), POD).copy_in(launch, []))
     fetch(Exec(CUT, silence), tmp_path)
     with tarfile.open(tmp_path / ARCHIVE) as archive:
         assert [(each.name, each.size) for each in archive] == [("./out", 20 * len(PIECE))]
@@ -77,8 +77,8 @@ def test_the_copy_of_an_output_is_given_up_too(tmp_path):
         return 0, "2\n\n"
 
     def fetch_output():
-        transfers = Transfers(Sidecars(SimpleNamespace(execute=execute)))
-        asyncio.run(transfers.fetch_result(POD, Launch(argv=()), tmp_path / "output"))
+        transfers = Transfers(Sidecars(SimpleNamespace(execute=execute)), POD)
+        asyncio.run(transfers.fetch_result(Launch(argv=()), tmp_path / "output"))
 
     breaks = [CUT] * 5
     with pytest.raises(copying.CopyError, match="POOL_COPY_TRIES"):

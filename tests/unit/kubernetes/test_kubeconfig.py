@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError
+from actors.backends.job_supervisor.pools.errors import PoolError
 from actors.backends.job_supervisor.pools.kubernetes.kubeconfig import access_of
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from tests.unit.kubernetes.kubeconfigs import SERVER, plugin, write

@@ -284,9 +284,9 @@ def test_only_the_outermost_matches_are_packed():
     matches = Matches(["out", "**/*.pt"])
     for byte in b"./out\0./out/a\0./outer\0./outer/b.pt\0./other\0":
         matches.feed(bytes([byte]))
-    assert matches.names == [b"./out", b"./outer/b.pt"]
+    assert matches.paths == ["out", "outer/b.pt"]
     matches.feed(b"./a\nb.pt\0./a\nb.pt/c\0")
-    assert (len(matches.names), matches.unpackable) == (2, ["a\nb.pt"])
+    assert matches.paths[2:] == ["a\nb.pt"]
 
 
 def test_the_guides_role_has_exactly_the_permissions_that_are_checked():

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
+from actors.backends.job_supervisor.pools.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes import outcome
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
 from actors.core.job.work import brief
 from tests.environments.kubernetes.holder import launch_of

@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import HELD_BYTES, Sink
 from actors.backends.job_supervisor.pools.kubernetes.volume_log import VolumeLog
 

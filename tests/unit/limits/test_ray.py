@@ -13,7 +13,7 @@ import pytest
 
 from actors import limits
 from actors.backends.ray_gateway import wire
-from actors.backends.ray_gateway.wire import Broken, Channel, Watchdog, in_time
+from actors.backends.ray_gateway.wire import Broken, Channel, in_time
 from actors.backends.ray_gateway.worker.datasets import make_room
 from tests.unit.limits.lowering import lowered
 from tests.unit.limits.reaching import states
@@ -22,12 +22,14 @@ from tests.unit.limits.reaching import states
 @pytest.mark.limits("RAY_SILENT_S")
 def test_a_silent_connection(monkeypatch) -> None:
     async def scenario(address) -> None:
-        with closing(Channel(*await asyncio.open_connection(*address))) as channel:
+        reader, writer = await asyncio.open_connection(*address)
+        with closing(writer):
+            channel = Channel(reader, writer)
             with lowered(RAY_SILENT_S=0.02):
                 with pytest.raises(Broken) as raised:
                     await in_time(channel.receive())
                 assert states("RAY_SILENT_S", str(raised.value))
-                await Watchdog(channel).run()
+                await channel.watch()
             with pytest.raises(Broken, match="closed"):
                 await in_time(channel.receive())
 

@@ -7,7 +7,8 @@ import threading
 
 import pytest
 
-from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard, Problem
+from actors.backends.job_supervisor.pools.errors import PoolError
+from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard
 from actors.core.supervisor.pools.ray import RaySettings
 
 
@@ -54,6 +55,6 @@ def test_another_server_is_reported_with_a_remedy(answer, problem, remedy):
         if answer is not None:
             server.listen()
             threading.Thread(target=serve, daemon=True).start()
-        with pytest.raises(Problem) as raised:
+        with pytest.raises(PoolError) as raised:
             Dashboard(f"http://127.0.0.1:{server.getsockname()[1]}", "", "").jobs()
-    assert (raised.value.problem, remedy in raised.value.detail) == (problem, True)
+    assert (raised.value.problem, remedy in str(raised.value)) == (problem, True)

@@ -10,7 +10,7 @@ import pytest
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.pools import pooled
-from actors.backends.job_supervisor.pools.port import End
+from actors.backends.job_supervisor.pools.port import End, left_behind
 from actors.backends.job_supervisor.pools.runner import Pools
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import chunks_of
@@ -232,7 +232,7 @@ def test_a_missing_checkpoint_fails_a_success_and_keeps_the_reason_of_a_failure(
 
 def test_files_that_stay_in_the_pool_become_a_notice(tmp_path):
     supervisor = Supervisor(tmp_path)
-    supervisor.runner.left_behind(KEY, f"its folder can't be kept: {SECRET}")
+    supervisor.runner.warned(KEY, left_behind(f"its folder can't be kept: {SECRET}"))
     supervisor.runner.ended(KEY, End("exit", code=0))
     (notice,) = supervisor.listener.ended.call_args.args[1].notices
     assert notice[:2] == ("files_left_in_pool", "its folder can't be kept: ***")

@@ -123,8 +123,10 @@ class HeldState:
 
     async def replace(self, *, is_last: bool) -> None:
         """Replace the folders with the received archive, unless cancelled. Raises CopyError."""
+        first = next(iter(self.folders.values()))
+        prefix = f"{_DRAFT}{first.name}."
         try:
-            draft, busy = await asyncio.to_thread(self._unpack)
+            draft, busy = await asyncio.to_thread(self._unpack, first.parent, prefix)
             if not self._is_other:
                 delete_report(self.folders[CHECKPOINT])
             for name, folder in self.folders.items():
@@ -140,24 +142,12 @@ class HeldState:
             raise CopyError(error.strerror) from None
         finally:
             self._archive.unlink(missing_ok=True)
-            await asyncio.to_thread(_remove, list(self._beside.glob(f"{self._prefix}*")))
+            await asyncio.to_thread(_remove, list(first.parent.glob(f"{prefix}*")))
 
-    @property
-    def _first_folder(self) -> Path:
-        return next(iter(self.folders.values()))
-
-    @property
-    def _beside(self) -> Path:
-        return self._first_folder.parent
-
-    @property
-    def _prefix(self) -> str:
-        return f"{_DRAFT}{self._first_folder.name}."
-
-    def _unpack(self) -> tuple[Path, str]:
+    def _unpack(self, beside: Path, prefix: str) -> tuple[Path, str]:
         """Return the new copy, and the names of its busy files."""
-        self._beside.mkdir(parents=True, exist_ok=True)
-        draft = Path(tempfile.mkdtemp(prefix=self._prefix, dir=self._beside))
+        beside.mkdir(parents=True, exist_ok=True)
+        draft = Path(tempfile.mkdtemp(prefix=prefix, dir=beside))
         made: dict[str, tarfile.TarInfo | None] = dict.fromkeys(self.folders)  # its directories
         for name in made:
             (draft / name).mkdir(0o700)

@@ -17,16 +17,22 @@ from msgspec.structs import replace
 
 from actors.backends.job_supervisor.attempt import Attempt
 from actors.backends.job_supervisor.pools.held_state import hand_over_folder
-from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE, PROGRESS_STREAM, End, Handover
+from actors.backends.job_supervisor.pools.port import (
+    HAS_LAST_STATE,
+    PROGRESS_STREAM,
+    End,
+    Handover,
+    left_behind,
+)
 from actors.backends.job_supervisor.pools.trail import Trail, read_trail, write_trail
 from actors.backends.job_supervisor.runner import Left
 from actors.backends.job_supervisor.spool import Spawned
 from actors.core.supervisor.log_record import MISSING, PROGRESS, STDERR
 from actors.core.supervisor.supervisor_protocol import ExitReason
-from actors.model.notice import Notice
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _TRAIL_BYTES: Final = 1024 * 1024  # of the log between two updates of the trail
+_TOO_SUDDEN: Final = "the job ended too suddenly to return the files since its last copy"
 
 
 class Stop(NamedTuple):
@@ -140,11 +146,6 @@ class Pooled:
             with suppress(OSError):  # the earlier trail stays correct
                 write_trail(self.attempt.directory, self._trail)
 
-    def left_behind(self, text: str) -> None:
-        """Warn that some of its files can't be copied out of the pool."""
-        remedy = "if you need these files, remove the cause and run the job again"
-        self.attempt.warn(Notice("files_left_in_pool", text, remedy))
-
     def _may_have_costly_files(self) -> bool:
         """Most jobs that get no folder and no GPU write nothing, even if they run for long."""
         work, pool = self.attempt.launch.work, self.attempt.launch.pool
@@ -162,7 +163,7 @@ class Pooled:
         if not self._has_launch and end.reason != "lost":
             attempt.note("the end of its log was left out, because its secrets couldn't be masked")
         if not end.has_folder_terms and self._may_have_costly_files():
-            self.left_behind("the job ended too suddenly to return the files since its last copy")
+            attempt.warn(left_behind(_TOO_SUDDEN))
         attempt.unfinished = end.unfinished
         attempt.ended(
             end.reason,

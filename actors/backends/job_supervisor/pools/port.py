@@ -79,6 +79,12 @@ class End(NamedTuple):
         return self._replace(detail="; ".join(filter(None, (self.detail, why))))
 
 
+def left_behind(text: str) -> Notice:
+    """Return the warning that some of an attempt's files can't be copied out of the pool."""
+    remedy = "if you need these files, remove the cause and run the job again"
+    return Notice("files_left_in_pool", text, remedy)
+
+
 class Events(Protocol):
     """Receives a pool's reports, in order. Call it from any thread but the supervisor's own."""
 
@@ -121,9 +127,6 @@ class Events(Protocol):
 
     def warned(self, key: str, notice: Notice) -> None:
         """Give an attempt a warning."""
-
-    def left_behind(self, key: str, text: str) -> None:
-        """Warn that some of an attempt's files can't be copied out of the pool."""
 
     def ended(self, key: str, end: End) -> None:
         """An attempt has ended. Its log has been reported, and all of its files written."""

@@ -8,9 +8,8 @@ from functools import partial
 from typing import Final
 
 from actors.backends.job_supervisor.loop_calls import LoopCalls
-from actors.backends.job_supervisor.pools.port import End, Events, working_for
+from actors.backends.job_supervisor.pools.port import Events, working_for
 from actors.core.supervisor.supervisor_protocol import PoolProblem
-from actors.model.notice import Notice
 
 _WAITING_BYTES: Final = 4 * 1024 * 1024  # then the reporting thread waits for the loop
 _REPORT_BYTES: Final = 256  # counted for each report, in addition to its data
@@ -51,10 +50,6 @@ class Reports:
             if not self._is_closed:
                 report()
 
-    def _guard(self, event: Callable[..., None], key: str, *arguments: object) -> None:
-        with working_for(key, self._target):
-            event(key, *arguments)
-
     def connected(self, version: str, instance: str = "") -> None:
         """Report that the pool can be used."""
         self._put(partial(self._target.connected, version, instance))
@@ -67,42 +62,16 @@ class Reports:
         """Report which attempts the pool has."""
         self._put(partial(self._target.listed, tuple(keys)), _REPORT_BYTES * len(keys))
 
-    def waiting(self, key: str, text: str) -> None:
-        """Report what an attempt waits for."""
-        self._put(partial(self._guard, self._target.waiting, key, text))
+    def __getattr__(self, event: str) -> Callable[..., None]:
+        """Return any other method of `Events`. All of those concern one attempt."""
+        deliver = getattr(self._target, event)
 
-    def missing(self, key: str, text: str) -> None:
-        """Report that an attempt is about to be given up."""
-        self._put(partial(self._guard, self._target.missing, key, text))
+        def guarded(key: str, *arguments: object) -> None:
+            with working_for(key, self._target):
+                deliver(key, *arguments)
 
-    def started(self, key: str, ran_ms: int = 0) -> None:
-        """Report that an attempt has started."""
-        self._put(partial(self._guard, self._target.started, key, ran_ms))
+        def report(key: str, *arguments: object) -> None:
+            size = sum(len(data) for data in arguments if isinstance(data, bytes))
+            self._put(partial(guarded, key, *arguments), size)
 
-    def wrote(self, key: str, position: int, stream: int, data: bytes) -> None:
-        """Report a piece of an attempt's log."""
-        self._put(partial(self._guard, self._target.wrote, key, position, stream, data), len(data))
-
-    def skipped(self, key: str, position: int, text: str) -> None:
-        """Report a gap of unknown size in an attempt's log."""
-        self._put(partial(self._guard, self._target.skipped, key, position, text))
-
-    def warned(self, key: str, notice: Notice) -> None:
-        """Report a warning about an attempt."""
-        self._put(partial(self._guard, self._target.warned, key, notice))
-
-    def left_behind(self, key: str, text: str) -> None:
-        """Report files that can't be copied out of the pool."""
-        self._put(partial(self._guard, self._target.left_behind, key, text))
-
-    def noted(self, key: str, text: str) -> None:
-        """Report a sentence for an attempt's log."""
-        self._put(partial(self._guard, self._target.noted, key, text))
-
-    def ended(self, key: str, end: End) -> None:
-        """Report that an attempt has ended."""
-        self._put(partial(self._guard, self._target.ended, key, end))
-
-    def crashed(self, key: str, error: BaseException) -> None:
-        """Report an unexpected exception in the work for an attempt."""
-        self._put(partial(self._target.crashed, key, error))
+        return report

@@ -246,11 +246,6 @@ class Pools:
         if (pooled := self._held.get(key)) is not None:
             pooled.attempt.warn(notice)
 
-    def left_behind(self, key: str, text: str) -> None:
-        """Warn that some of an attempt's files can't be copied out of the pool."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.left_behind(text)
-
     def ended(self, key: str, end: End) -> None:
         """Report how an attempt has ended."""
         if (pooled := self._held.get(key)) is not None:

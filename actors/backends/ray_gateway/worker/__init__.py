@@ -6,6 +6,7 @@ A Pod runs `in_pod.py`, which shares the preparation of environments with the ke
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -19,6 +20,8 @@ class RayFacts(NamedTuple):
 
     address: str = ""  # of the cluster, as the worker reaches it
     memory_settings: dict[str, float] | None = None  # None if they aren't known
+    devices: Mapping[str, str] = {}  # Ray's variables for the task's GPUs
+    threads: Mapping[str, str] = {}  # those for its CPUs, which a job can override
 
 
 def python_command(interpreter: str, module: str) -> list[str]:

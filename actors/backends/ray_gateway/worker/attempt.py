@@ -33,6 +33,7 @@ from actors.backends.ray_gateway.wire import (
     Launch,
     Message,
     cancel,
+    until_first,
 )
 from actors.backends.ray_gateway.worker import RayFacts
 from actors.backends.ray_gateway.worker.home import Home
@@ -51,20 +52,9 @@ _OUTPUT_CHECK_S: Final = 1.0
 
 
 class Attempt:
-    """`home` is a new directory for its files.
+    """`home` is a new directory for its files."""
 
-    `devices` and `threads` are Ray's variables for its GPUs and CPUs. A job can override `threads`.
-    """
-
-    def __init__(
-        self,
-        channel: Channel,
-        launch: Launch,
-        home: Path,
-        devices: dict[str, str],
-        threads: dict[str, str],
-        facts: RayFacts,
-    ) -> None:
+    def __init__(self, channel: Channel, launch: Launch, home: Path, facts: RayFacts) -> None:
         self._channel = channel
         self._launch = launch
         self._home = Home(channel, launch, home)
@@ -73,10 +63,10 @@ class Attempt:
         self._environment = {
             **base_environment(os.environ),
             **machine_variables(os.environ),
-            **threads,
+            **facts.threads,
             **launch["environment"],
             **self._access.variables,
-            **devices,
+            **facts.devices,
         }
         self._process: Process | None = None
         self._cause: Message = {}
@@ -91,7 +81,7 @@ class Attempt:
             except CannotStart as error:
                 self._report_end(_not_started(error))
             else:
-                await self._run_while_connected()
+                await until_first(self._run(), self._obey())
             with suppress(Broken):  # the gateway closes the connection once it has the end
                 while True:
                     await self._channel.receive()
@@ -127,20 +117,12 @@ class Attempt:
             raise CannotStart(why, "files") from None
         self._environment |= self._home.variables
 
-    async def _run_while_connected(self) -> None:
-        running, obeying = asyncio.create_task(self._run()), asyncio.create_task(self._obey())
-        try:
-            await asyncio.wait((running, obeying), return_when=asyncio.FIRST_COMPLETED)
-            (running if running.done() else obeying).result()
-        finally:
-            await cancel(running, obeying)
-
     async def _obey(self) -> None:
         while True:
             message, _ = await self._channel.receive()
             if message["op"] == "kill":
                 cause = {"reason": "killed", "kill_reason": message["reason"]}
-                self._stop(message["grace_s"], cause, is_ctrl_c=message.get("is_ctrl_c", False))
+                self._stop(message["grace_s"], cause, is_ctrl_c=message["is_ctrl_c"])
             elif message["op"] == "evict":
                 self.evict()
             else:

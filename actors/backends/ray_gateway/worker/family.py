@@ -8,15 +8,7 @@ from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
-
-def parent_and_session(pid: int) -> tuple[int, int] | None:
-    """Return these ids of a process, or None if it has ended."""
-    with suppress(OSError, ValueError):
-        state, parent, _, session = (
-            Path(f"/proc/{pid}/stat").read_bytes().rsplit(b")")[-1].split()[:4]
-        )
-        return None if state == b"Z" else (int(parent), int(session))
-    return None
+from actors.backends.job_supervisor.process_tree import read_stat
 
 
 class Processes:
@@ -26,10 +18,9 @@ class Processes:
         self.sessions: dict[int, dict[int, int]] = defaultdict(dict)
         self._children: dict[int, list[int]] = defaultdict(list)
         for pid in (int(path.name) for path in Path("/proc").iterdir() if path.name.isdecimal()):
-            if (found := parent_and_session(pid)) is not None:
-                parent, session = found
-                self._children[parent].append(pid)
-                self.sessions[session][pid] = parent
+            if (stat := read_stat(pid)) is not None and stat.state != "Z":
+                self._children[stat.parent].append(pid)
+                self.sessions[stat.session][pid] = stat.parent
 
     def family(self, session: int) -> list[int]:
         """Return a session's processes and their descendants, each after its parent."""

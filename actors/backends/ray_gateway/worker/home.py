@@ -35,7 +35,7 @@ class Home:
         self.output = path / "output"
         self.cwd = Path(launch["cwd"] or path / WORK)
         self.variables = {"JOBD_OUTPUT": str(self.output)}
-        state = launch.get("state")
+        state = launch["state"]
         self._left_out = left_out = set(state["left_out"] if state else ())
         self.state = SavedState(channel, path, state["folders"], left_out) if state else None
         self._written = WrittenFiles(channel, path, left_out)
@@ -43,7 +43,7 @@ class Home:
         self._channel = channel
         self._launch = launch
         self._work = path / WORK
-        self._datasets = list(map(CachedDataset, launch.get("datasets", ())))
+        self._datasets = list(map(CachedDataset, launch["datasets"]))
         self._secrets: list[Path] = []
         self._sent: list[str] = []  # the paths of the artifacts
         self.in_use = ExitStack()
@@ -56,7 +56,7 @@ class Home:
         if launch["has_input"]:
             self.variables["JOBD_INPUT"] = str(self.path / "input.json")
             (self.path / "input.json").write_bytes(given)
-        if launch.get("has_result_files"):
+        if launch["has_result_files"]:
             self.variables[RESULTS] = str(self.path / RESULT_FILES)
         if self.state is not None:
             (self.path / CHECKPOINT).mkdir(0o700)
@@ -68,11 +68,11 @@ class Home:
             self.variables[ARGUMENTS] = str(moved)
         for dataset in self._datasets:
             await dataset.place(channel, work, self.in_use)
-        for target, value in launch.get("secret_files", {}).items():
+        for target, value in launch["secret_files"].items():
             self._write_secret(target, value)
         if self.state is not None:
             await self.state.note_start()
-        if not launch["cwd"] and (terms := launch.get("folder_terms")):
+        if not launch["cwd"] and (terms := launch["folder_terms"]):
             await self._written.note_start()
             paths = [name.removeprefix(f"{WORK}/") for name in self._written.given]
             self._others = OtherFiles(self._written, terms[0], paths, launch["artifacts"])
@@ -96,7 +96,7 @@ class Home:
 
     def start_copies(self) -> list[asyncio.Task[None]]:
         """Start the tasks that make regular copies."""
-        state, copies = self._launch.get("state"), []
+        state, copies = self._launch["state"], []
         if self.state is not None and state and state["copy_every_s"]:
             copies.append(copy_regularly(self.state, state["copy_every_s"]))
         if self._others is not None and (every_s := self._launch.get("copy_every_s")):

@@ -13,6 +13,7 @@ from shlex import join, quote
 from actors.backends.ray_gateway import ROOT
 from actors.backends.ray_gateway.worker.preparation import CannotStart, Preparation
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS
+from actors.folders.state_archive import WORK
 from actors.limits import PYTHON_INSTALL_S
 
 
@@ -31,7 +32,8 @@ async def _run(argv: list[str], variables: dict[str, str]) -> tuple[int | None, 
 async def _prepare(home: Path) -> None:
     variables, notes = dict(os.environ), bytearray()
     with suppress(FileNotFoundError):  # the job's files must not include a call's arguments
-        variables[ARGUMENTS] = str(Path("/jobd/work", ARGUMENT_FILES).rename(home / ARGUMENT_FILES))
+        moved = (home.parent / WORK / ARGUMENT_FILES).rename(home / ARGUMENT_FILES)
+        variables[ARGUMENTS] = str(moved)
 
     async def say(line: bytes) -> None:
         notes.extend(line)

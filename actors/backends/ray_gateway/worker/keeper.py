@@ -9,7 +9,6 @@ Invariants
 from __future__ import annotations
 
 import asyncio
-import ctypes
 import json
 import os
 import resource
@@ -18,21 +17,18 @@ import ssl
 import sys
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
 
 from actors.backends.ray_gateway import CERTIFICATE, ROOT
 from actors.backends.ray_gateway.wire import connect, pinning
 from actors.backends.ray_gateway.worker import RayFacts
 from actors.backends.ray_gateway.worker.attempt import Attempt
 from actors.backends.ray_gateway.worker.process import pipe_reader
-
-_PR_SET_CHILD_SUBREAPER: Final = 36
-_PR_SET_NO_NEW_PRIVS: Final = 38
+from actors.system.prctl import SET_CHILD_SUBREAPER, SET_NO_NEW_PRIVS, prctl
 
 
 async def _run(tls: ssl.SSLContext, request: bytes, leaving: asyncio.Event) -> str:
     """Run one attempt. Return why it was lost, or an empty text."""
-    host, port, key, ticket, home, devices, threads, facts = json.loads(request)
+    host, port, key, ticket, home, facts = json.loads(request)
     try:
         channel = await connect(host, port, tls)
     except OSError as error:
@@ -44,9 +40,7 @@ async def _run(tls: ssl.SSLContext, request: bytes, leaving: asyncio.Event) -> s
         channel.limit_unacknowledged_time()
         channel.post("claim", key=key, ticket=ticket)
         message, given = await channel.receive()
-        attempt = Attempt(
-            channel, message["launch"], Path(home), devices, threads, RayFacts(*facts)
-        )
+        attempt = Attempt(channel, message["launch"], Path(home), RayFacts(*facts))
         evicting = asyncio.create_task(_evict(attempt, leaving))
         try:
             await attempt.run(given)
@@ -85,8 +79,8 @@ def main() -> None:
     """Serve until the Ray worker process closes the pipe."""
     os.chdir("/")
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core file would contain secrets
-    for option in (_PR_SET_CHILD_SUBREAPER, _PR_SET_NO_NEW_PRIVS):
-        ctypes.CDLL(None).prctl(option, 1, 0, 0, 0)
+    prctl(SET_CHILD_SUBREAPER, 1)
+    prctl(SET_NO_NEW_PRIVS, 1)
     asyncio.run(_serve())
 
 

@@ -14,20 +14,16 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from actors.backends.machine.proc import machine_memory, read_proc
 from actors.backends.ray_gateway.worker import KEEPER_NAME
 from actors.backends.ray_gateway.worker.family import Processes
 from actors.core.supervisor.pools.ray_memory import Weight, is_greedy, limit_bytes
 
 _CGROUP: Final = Path("/sys/fs/cgroup")
-# For each version of control groups: the files with a container's limit, its use and its details.
+# For each version of control groups: a container's folder, limit and use, and a prefix in its stat.
 _CONTAINER_FILES: Final = (
-    ("memory.max", "memory.current", "memory.stat", ""),
-    (
-        "memory/memory.limit_in_bytes",
-        "memory/memory.usage_in_bytes",
-        "memory/memory.stat",
-        "total_",
-    ),
+    (_CGROUP, "memory.max", "memory.current", ""),
+    (_CGROUP / "memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_"),
 )
 _FASTEST_BYTES_PER_S: Final = 8 * 1024**3  # at which a job is expected to grow
 _LOOK_S: Final = (0.01, 1.0)  # the shortest and the longest time between two looks
@@ -42,15 +38,14 @@ def _numbers(path: Path, headings: int = 0) -> dict[str, int]:
 
 def _usage() -> tuple[int, int]:
     """Return the used and the total bytes of the machine, or of its container. Caches are free."""
-    machine = _numbers(Path("/proc/meminfo"))
-    total_bytes = machine["MemTotal"] * 1024
-    for limit, use, details, prefix in _CONTAINER_FILES:
+    total_bytes, available_bytes = machine_memory()
+    for folder, limit, use, prefix in _CONTAINER_FILES:
         with suppress(OSError, ValueError, KeyError):  # another version, or no limit
-            if (most_bytes := int((_CGROUP / limit).read_text())) <= total_bytes:
-                parts = _numbers(_CGROUP / details)
+            if (most_bytes := int((folder / limit).read_text())) <= total_bytes:
+                parts = _numbers(folder / "memory.stat")
                 cache_bytes = parts[f"{prefix}active_file"] + parts[f"{prefix}inactive_file"]
-                return int((_CGROUP / use).read_text()) - cache_bytes, most_bytes
-    return total_bytes - machine["MemAvailable"] * 1024, total_bytes
+                return int((folder / use).read_text()) - cache_bytes, most_bytes
+    return total_bytes - available_bytes, total_bytes
 
 
 def _size_of(pid: int) -> int:
@@ -64,9 +59,7 @@ def _size_of(pid: int) -> int:
 
 
 def _is_keepers(session: int) -> bool:
-    with suppress(OSError):
-        return KEEPER_NAME.encode() in Path(f"/proc/{session}/cmdline").read_bytes().split(b"\0")
-    return False
+    return KEEPER_NAME.encode() in read_proc(f"/proc/{session}/cmdline").split(b"\0")
 
 
 def weigh() -> Weight:

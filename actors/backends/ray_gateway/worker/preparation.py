@@ -65,7 +65,7 @@ class Preparation(NamedTuple):
         try:
             if python := self.program["python"]:
                 return await self._python(python)
-            if packages := self.program.get("packages"):
+            if packages := self.program["packages"]:
                 environment, thin = await self._environment_for(packages), self.home / THIN
                 assert environment is not None, "a command never uses the machine's packages"
                 self.in_use.callback(os.close, environment.hold())

@@ -93,7 +93,7 @@ class Process:
             request = StopRequest(
                 self._launch["kill_signal"], grace_s, self._leader.pid, is_ctrl_c=is_ctrl_c
             )
-            may_save = is_ctrl_c or self._launch.get("state")
+            may_save = is_ctrl_c or self._launch["state"]
             if may_save and self.code is None and (plan := plan_for(request)):
                 self._saving = Saving(request, plan, time.monotonic())
             # SIGCONT follows, because a stopped process couldn't act on the signal.

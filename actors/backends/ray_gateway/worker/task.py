@@ -44,14 +44,10 @@ class Keeper:
         assert requests is not None, "it is a pipe"
         assert answers is not None, "it is a pipe"
         home = _new_home(folder)
-        # Ray sets variables such as CUDA_VISIBLE_DEVICES and OMP_NUM_THREADS for each task.
-        devices = {name: value for name, value in os.environ.items() if "_VISIBLE_" in name}
-        threads = {name: value for name, value in os.environ.items() if "_NUM_THREADS" in name}
         answer = b""
         try:
             with suppress(BrokenPipeError):
-                request = [host, port, key, ticket, home, devices, threads, facts]
-                requests.write(json.dumps(request).encode() + b"\n")
+                requests.write(json.dumps([host, port, key, ticket, home, facts]).encode() + b"\n")
                 requests.flush()
                 answer = answers.readline()
         except BaseException:  # Ray is ending this process, or cancels the task

@@ -18,7 +18,7 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError
+from actors.backends.job_supervisor.pools.errors import PoolError
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import PoolStatus
 

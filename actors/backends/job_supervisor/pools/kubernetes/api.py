@@ -20,8 +20,8 @@ from typing import Any, Final, NamedTuple, TypeVar
 import aiohttp
 import msgspec
 
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.access import Access, read_access
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.limits import KUBERNETES_REQUESTS
 

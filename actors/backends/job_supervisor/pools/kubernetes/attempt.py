@@ -37,9 +37,9 @@ from actors import limits
 from actors.backends.job_files.other_files import LastCopy, Pace
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.pools.copying import CopyError
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes import outcome, programs, signals
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
 from actors.backends.job_supervisor.pools.kubernetes.log import UNREAD_END, LogConnections, PodLog
 from actors.backends.job_supervisor.pools.kubernetes.manifest import (
@@ -59,7 +59,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod_state import (
 from actors.backends.job_supervisor.pools.kubernetes.pods import Pods
 from actors.backends.job_supervisor.pools.kubernetes.pulls import FailedPull, Pulls, copy_notice
 from actors.backends.job_supervisor.pools.kubernetes.quota import Place, QuotaQueue
-from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP
+from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, TOP, stopping
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Collected, Transfers
 from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
@@ -111,7 +111,6 @@ class PodAttempt:
     def __init__(self, cluster: Cluster, handover: Handover) -> None:
         self.changed = asyncio.Event()
         self._cluster = cluster
-        self._transfers = Transfers(cluster.sidecars)
         self._handover = handover
         self._key, self._launch = handover.key, handover.launch
         self._may_create = handover.may_start
@@ -319,7 +318,7 @@ class PodAttempt:
             if awaits_files(self._launch, entries):
                 self._wait_for("its input and files are being copied into its Pod")
                 state = await asyncio.to_thread(state_for_pod, self._handover) if has_state else ()
-                copying = self._transfers.copy_in(pod, self._launch, entries, state)
+                copying = self._transfers(pod).copy_in(self._launch, entries, state)
                 if not await self._unless_stopped(asyncio.ensure_future(copying)):
                     return 0
         except (CopyError, JobdError, OSError) as error:
@@ -336,6 +335,9 @@ class PodAttempt:
             return work.done() and work.result() is None
         finally:
             work.cancel()
+
+    def _transfers(self, pod: Pod) -> Transfers:
+        return Transfers(self._cluster.sidecars, pod)
 
     def _entries(self) -> list[FileEntry]:
         return entries_of(self._launch.work) if self._launch.work is not None else []
@@ -410,9 +412,8 @@ class PodAttempt:
             await self._cluster.holding.confirm()
             cause = outcome.cause_of_kill(stop.reason)
             is_ctrl_c = stop.reason == CTRL_C_KILL
-            await signals.stop(
-                self._cluster.sidecars, pod, self._launch, cause, stop.grace_s, is_ctrl_c=is_ctrl_c
-            )
+            how = (*stopping(self._launch, stop.grace_s), "yes" if is_ctrl_c else "")
+            await self._cluster.sidecars.run(pod, ("stop", cause, *how))
             await self._send_plan(pod, stop.grace_s, is_ctrl_c=is_ctrl_c)
             self._sent_stop = stop
         return self._expire_at - now
@@ -462,7 +463,7 @@ class PodAttempt:
         output = Path(self._handover.directory, "output")
         if sidecar.running:
             try:
-                cause = await self._transfers.fetch_result(pod, self._launch, output)
+                cause = await self._transfers(pod).fetch_result(self._launch, output)
                 self._launch = programs.with_result_files(self._launch, output)
             except (CopyError, OSError) as error:
                 output_error = _uncopied("output", error)
@@ -488,7 +489,7 @@ class PodAttempt:
         try:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
-            return await self._transfers.fetch_artifacts(pod, self._launch), ""
+            return await self._transfers(pod).fetch_artifacts(self._launch), ""
         except (CopyError, OSError) as error:
             return Collected(), _uncopied("artifacts", error)
 

@@ -11,8 +11,8 @@ import asyncio
 import re
 from typing import Final
 
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.api import ROLE_REMEDY, Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder
 from actors.backends.job_supervisor.pools.kubernetes.pod import EPOCH_ANNOTATION, Fields, Metadata
 

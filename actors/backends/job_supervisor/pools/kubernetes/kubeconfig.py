@@ -17,8 +17,8 @@ from typing import Any, Final
 import msgspec
 import yaml
 
+from actors.backends.job_supervisor.pools.errors import PoolError
 from actors.backends.job_supervisor.pools.kubernetes.access import Access
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import PoolStatus
 from actors.model.extras import KUBERNETES

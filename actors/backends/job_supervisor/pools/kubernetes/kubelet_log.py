@@ -18,8 +18,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import LogReader, Mark, Piece, Sink
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, Pod
 

@@ -19,9 +19,9 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes import sidecar_log
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import KubeletLog
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import Sink
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, SIDECAR, Pod

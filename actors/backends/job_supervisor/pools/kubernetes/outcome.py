@@ -13,7 +13,8 @@ import re
 import signal
 from typing import Final
 
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.errors import RejectedError
+from actors.backends.job_supervisor.pools.kubernetes.directory import WORK
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     INIT,
     INSTALL,
@@ -212,7 +213,7 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
         return end._replace(reason="timeout")
     if cause == "unreadable":
         why = "its sidecar may not read the job's container, so its artifacts would be lost"
-        return End("spawn", f"{why}; write them in /jobd/work, or set the job's `user`")
+        return End("spawn", f"{why}; write them in {WORK}, or set the job's `user`")
     if cause:
         return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
     if ended.reason == "OOMKilled" and (ended.exit_code or LOST_PROCESS not in launch.ignore):

@@ -15,18 +15,18 @@ from typing import BinaryIO, Final
 from actors.backends.job_files.other_files import LastCopy, OtherFiles, Pace
 from actors.backends.job_files.regular_copies import copy_regularly
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.held_state import (
     HeldState,
     open_to_all,
     room_for_other_files,
 )
 from actors.backends.job_supervisor.pools.kubernetes.directory import WORK, directory_of
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
 from actors.backends.job_supervisor.pools.kubernetes.script import ROOT, secret_targets
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.backends.job_supervisor.pools.kubernetes.transfers import Collected, Transfers, name_of
-from actors.backends.job_supervisor.pools.port import End, Events, Handover
+from actors.backends.job_supervisor.pools.port import End, Events, Handover, left_behind
 from actors.backends.job_supervisor.work_files import listed_in
 from actors.core.files.container_files import system_folder_of
 from actors.core.files.settling import Cut, Stamps
@@ -38,7 +38,7 @@ from actors.folders.state_archive import CHECKPOINT, StateFile, cut_member
 _HOME: Final = "/jobd/home"
 _CLOSED: Final = (
     f"the job's folder lacks any files outside {WORK}, because its sidecar may not read its "
-    "container, as after a change of user"
+    "container; set the job's `user`"
 )
 _UNSEEN: Final = (
     f"the job ended before its sidecar could reach any files outside {WORK}; a job that starts "
@@ -64,10 +64,9 @@ class _Copy:
     def __init__(
         self, sidecars: Sidecars, events: Events, handover: Handover, pod: Pod, held: HeldState
     ) -> None:
-        self._transfers = Transfers(sidecars)
+        self._transfers = Transfers(sidecars, pod)
         self._events = events
         self._handover = handover
-        self._pod = pod
         self._held = held
         self._unread: list[str] = []
         self._has_ended = False
@@ -84,7 +83,7 @@ class _Copy:
             archive.write(cut_member(cut._replace(taken=same)) + TAR_END)
 
     async def _fetch_named(self, paths: Sequence[str], archive: BinaryIO) -> list[str]:
-        return await self._transfers.fetch_named(self._pod, self._held.folders, paths, archive)
+        return await self._transfers.fetch_named(self._held.folders, paths, archive)
 
     async def keep(self, *, is_last: bool = False) -> None:
         """Replace the holder's folders with that copy."""
@@ -98,9 +97,11 @@ class _Copy:
 
     def _name(self, unread: list[str]) -> None:
         if unread and unread != self._unread:
-            text = f"its copy lacks unreadable files: {named_paths(unread)}"
-            self._events.left_behind(self._handover.key, text)
+            self._warn(f"its copy lacks unreadable files: {named_paths(unread)}")
         self._unread = unread
+
+    def _warn(self, text: str) -> None:
+        self._events.warned(self._handover.key, left_behind(text))
 
     async def close(self) -> None:
         """End the regular copies."""
@@ -132,11 +133,11 @@ class PodState(_Copy):
     async def look(self) -> Stamps:
         """Return the size and the time of each file."""
         with self._as_os_error():
-            return await self._transfers.look(self._pod, self._held.folders)
+            return await self._transfers.look(self._held.folders)
 
     async def _fetch(self) -> None:
         with self._held.receiving() as archive:
-            self._name(await self._transfers.fetch_state(self._pod, self._held.folders, archive))
+            self._name(await self._transfers.fetch_state(self._held.folders, archive))
 
     async def fetch_last(self) -> str:
         """Store an ended job's state, or return why not. Raises PoolError, RejectedError."""
@@ -179,12 +180,12 @@ class PodFiles(_Copy):
     async def look(self) -> Stamps:
         """Return the written files that are neither saved state nor part of the image's system."""
         with self._as_os_error():
-            written = await self._transfers.written(self._pod, has_ended=self._has_ended)
+            written = await self._transfers.written(has_ended=self._has_ended)
         launch = self._handover.launch
         if written.start == "":
-            self._events.left_behind(self._handover.key, _CLOSED)
+            self._warn(_CLOSED)
         elif self._has_ended and not written.start and directory_of(launch).has_artifacts_outside:
-            self._events.left_behind(self._handover.key, _UNSEEN)
+            self._warn(_UNSEEN)
         own = {_HOME, launch.cwd or WORK, written.start or WORK, *self._sent}
         secrets = secret_targets(launch)
 
@@ -196,7 +197,7 @@ class PodFiles(_Copy):
         return {name_of(path): stamp for path, stamp in written.stamps.items() if is_own(path)}
 
     async def _fetch_named(self, paths: Sequence[str], archive: BinaryIO) -> list[str]:
-        return await self._transfers.fetch_written(self._pod, paths, archive)
+        return await self._transfers.fetch_written(paths, archive)
 
     async def reserve(self, size_bytes: int) -> tuple[float, int]:
         """Take a turn among the pool's copies."""
@@ -208,5 +209,5 @@ class PodFiles(_Copy):
         paths = {name_of(path).partition("/")[2] for path in artifacts.paths}
         last = await self.others.send_last(paths, has_succeeded=has_succeeded)
         if last.problem:
-            self._events.left_behind(self._handover.key, last.problem)
+            self._warn(last.problem)
         return last

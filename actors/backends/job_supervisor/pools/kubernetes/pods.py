@@ -7,8 +7,8 @@ from typing import Final
 
 import msgspec
 
+from actors.backends.job_supervisor.pools.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder, Json
 from actors.backends.job_supervisor.pools.kubernetes.pod import (
     GATE,

@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from actors.backends.job_files.other_files import Pace
 from actors.backends.job_supervisor.complaints import complain
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
 from actors.backends.job_supervisor.pools.kubernetes.attempt import Cluster, PodAttempt
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.holding import Holding
 from actors.backends.job_supervisor.pools.kubernetes.log import LogConnections
 from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder

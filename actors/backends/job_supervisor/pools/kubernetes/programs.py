@@ -18,11 +18,11 @@ from msgspec.structs import replace
 
 from actors.backends.fork_server.failure import take_failure
 from actors.backends.job_supervisor.pools.kubernetes.default_image import UV_IMAGE, default_image
+from actors.backends.job_supervisor.pools.kubernetes.directory import WORK
 from actors.backends.job_supervisor.pools.port import End, Handover
 from actors.backends.job_supervisor.pools.upload import packed, program_of
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.python import REASONS
-from actors.core.files.layout import CONTAINER_WORK
 from actors.core.python.tags import FILE
 from actors.core.python.variables import RESULT_FILES, RESULTS
 from actors.core.supervisor.launch import Container, Launch, Work
@@ -31,7 +31,6 @@ from actors.folders.state_archive import CHECKPOINT
 from actors.folders.uv_program import find_uv
 from actors.limits import PYTHON_INSTALL_S
 
-_WORK: Final = f"/{CONTAINER_WORK}"
 _IN_POD: Final = "actors.backends.ray_gateway.worker.in_pod"
 _RUNNER: Final = "jobd/.runner"
 # The image and the pool's template can set these too. GKE mounts NVIDIA's driver in that folder.
@@ -88,8 +87,8 @@ def as_container(handover: Handover, settings: KubernetesSettings) -> Handover:
     if launch.checkpoint:
         variables["JOBD_CHECKPOINT"] = f"/jobd/{CHECKPOINT}"
     if launch.pool.results:
-        variables[RESULTS] = posixpath.join(launch.cwd or _WORK, RESULT_FILES)
-    launch = replace(launch, container=container, environment=variables, cwd=launch.cwd or _WORK)
+        variables[RESULTS] = posixpath.join(launch.cwd or WORK, RESULT_FILES)
+    launch = replace(launch, container=container, environment=variables, cwd=launch.cwd or WORK)
     return handover._replace(launch=launch)
 
 

@@ -11,8 +11,8 @@ import signal
 from importlib.resources import files
 from typing import Final
 
+from actors.backends.job_supervisor.pools.kubernetes.directory import WORK
 from actors.core.files.container_files import FROM_CONTAINER
-from actors.core.files.layout import CONTAINER_WORK
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.stop_plan import LAUNCHERS, NO_HANDLERS
 
@@ -31,7 +31,6 @@ INPUT: Final = "jobd/input.json"
 PIPE: Final = "/jobd/.log"  # leads from the job to the sidecar
 REDIRECT: Final = "/jobd/.redirect.sh"  # opens that pipe, and then runs its arguments
 CONTAINER: Final = f"/../work/{FROM_CONTAINER}"  # from `ROOT`: leads into the job's container
-_WORK: Final = f"/{CONTAINER_WORK}/"
 
 
 def command(*arguments: object) -> list[str]:
@@ -46,9 +45,10 @@ def stopping(launch: Launch, grace_s: float) -> tuple[int, str]:
 
 def secret_targets(launch: Launch) -> list[str]:
     """Return the absolute paths of a job's secret files."""
-    return [posixpath.join(_WORK, path) for path in launch.secret_files]
+    return [posixpath.join(WORK, path) for path in launch.secret_files]
 
 
 def mount_points(launch: Launch) -> list[str]:
     """Return the empty files that the mounts of secrets leave in the working directory."""
-    return [each.removeprefix(_WORK) for each in secret_targets(launch) if each.startswith(_WORK)]
+    inside = (path for path in secret_targets(launch) if path.startswith(f"{WORK}/"))
+    return [path.removeprefix(f"{WORK}/") for path in inside]

@@ -3,22 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import BinaryIO, Final
 
 from actors.backends.job_supervisor.pools.copying import BrokenCopyError, CopyError
+from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api, Take
-from actors.backends.job_supervisor.pools.kubernetes.errors import PoolError, RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import INIT, SIDECAR, Pod
 from actors.backends.job_supervisor.pools.kubernetes.script import command
-from actors.limits import (
-    FILE_SILENT_S,
-    KUBERNETES_REQUESTS,
-    KUBERNETES_TRANSFERS,
-)
+from actors.backends.ray_gateway.wire import in_pieces
+from actors.limits import FILE_SILENT_S, KUBERNETES_REQUESTS, KUBERNETES_TRANSFERS
 
 _FAILED: Final = 3  # the exit code of a copy that would fail again
-_PIECE_BYTES: Final = 256 * 1024
 
 
 def query_of(arguments: tuple[object, ...], *, has_stdin: bool) -> list[tuple[str, str]]:
@@ -68,7 +64,7 @@ class Sidecars:
             has_begun = True
             return data
 
-        given = map(flowing, _in_pieces(stdin or ()))
+        given = map(flowing, in_pieces(stdin or ()))
         async with self._long if is_long else self._short:
             try:
                 code, errors = await self._api.execute(
@@ -85,9 +81,3 @@ class Sidecars:
         if code:
             raise RejectedError(500, errors or f"a command of the sidecar exited with code {code}")
         return errors
-
-
-def _in_pieces(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    for piece in pieces:
-        for start in range(0, len(piece), _PIECE_BYTES):
-            yield piece[start : start + _PIECE_BYTES]

@@ -7,8 +7,8 @@ import re
 from collections.abc import Callable
 from typing import Final, Literal
 
+from actors.backends.job_supervisor.pools.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.api import Api
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import query_of
 

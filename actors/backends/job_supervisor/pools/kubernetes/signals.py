@@ -1,4 +1,4 @@
-"""Stop the job of a Pod. All requests raise PoolError and RejectedError.
+"""Choose the processes of a Pod that get the stop signal.
 
 A job with a checkpoint gets its signal as on a node. If the holder doesn't respond within five
 seconds of an eviction or a timeout, only the first process and the programs that its shells have
@@ -11,9 +11,7 @@ import io
 from typing import Final
 
 from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
-from actors.backends.job_supervisor.pools.kubernetes.script import (
-    stopping,
-)
+from actors.backends.job_supervisor.pools.kubernetes.script import stopping
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
 from actors.backends.job_supervisor.stop_scripts import LISTING, script_of, table_of
 from actors.core.supervisor.launch import Launch
@@ -38,24 +36,10 @@ def plan_for(listing: bytes, number: int, grace_s: float, *, is_ctrl_c: bool = F
     return script_of(plan, number) if plan else ""
 
 
-async def stop(
-    sidecars: Sidecars,
-    pod: Pod,
-    launch: Launch,
-    cause: str,
-    grace_s: float,
-    *,
-    is_ctrl_c: bool = False,
-) -> None:
-    """Send the kill signal, and SIGKILL after the grace period. The sidecar keeps `cause`."""
-    awaits_plan = ("yes",) if is_ctrl_c else ()
-    await sidecars.run(pod, ("stop", cause, *stopping(launch, grace_s), *awaits_plan))
-
-
 async def send_plan(
     sidecars: Sidecars, pod: Pod, launch: Launch, grace_s: float, *, is_ctrl_c: bool = False
 ) -> bool:
-    """Send a job's stop plan, unless the job isn't being stopped yet."""
+    """Send a job's stop plan, unless the job isn't stopping yet. Raises as `Sidecars.run` does."""
     listing = io.BytesIO()
     await sidecars.run(pod, ("processes", LISTING), take=into(listing))
     number, _ = stopping(launch, grace_s)

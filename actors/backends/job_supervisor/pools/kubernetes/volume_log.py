@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from actors.backends.job_supervisor.pools.kubernetes.errors import RejectedError
+from actors.backends.job_supervisor.pools.errors import RejectedError
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import HELD_BYTES, Sink
 
 _HEADER: Final = re.compile(rb"(?:data (\d{1,16}) (\d{1,16})|open|ended)\n")

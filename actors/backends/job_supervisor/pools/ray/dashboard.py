@@ -10,20 +10,11 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from actors.core.supervisor.supervisor_protocol import PoolProblem
+from actors.backends.job_supervisor.pools.errors import PoolError
 from actors.limits import RAY_SILENT_S
 
 _ANSWER_BYTES: Final = 256 * 1024 * 1024
 _ENDED: Final = ("STOPPED", "SUCCEEDED", "FAILED")
-
-
-class Problem(Exception):
-    """The pool can't be used. `detail` has the cause and the remedy."""
-
-    def __init__(self, problem: PoolProblem, detail: str) -> None:
-        super().__init__(detail)
-        self.problem: PoolProblem = problem
-        self.detail = detail
 
 
 class RayJob(msgspec.Struct, frozen=True):
@@ -47,7 +38,7 @@ class RayJob(msgspec.Struct, frozen=True):
 
 
 class Dashboard:
-    """The dashboard at a URL. `secret` is the name of the token's secret. Methods raise Problem."""
+    """The dashboard at a URL. `secret` names the token's secret. Methods raise PoolError."""
 
     def __init__(self, address: str, token: str, secret: str) -> None:
         self._address = address
@@ -91,13 +82,13 @@ class Dashboard:
                 answer = connection.getresponse()
                 return answer.status, answer.read(_ANSWER_BYTES)
         except ssl.SSLCertVerificationError as error:
-            raise Problem(
+            raise PoolError(
                 "unusable",
                 f"the certificate of {self._address} isn't trusted ({error.verify_message}); "
                 "add its authority to this machine's trusted certificates",
             ) from None
         except OSError as error:
-            raise Problem(
+            raise PoolError(
                 "unreachable",
                 f"Ray's dashboard at {self._address} can't be reached ({error.strerror or error}); "
                 "check `ray.address`, and that Ray was started with `--dashboard-host 0.0.0.0`",
@@ -109,14 +100,14 @@ class Dashboard:
         if status in (401, 403) and self._secret:
             raise self._wrong_token("was refused")
         if status in (401, 403):
-            raise Problem(
+            raise PoolError(
                 "credential",
                 f"Ray at {self._address} requires a token; store it with `jobctl secret put ray`, "
                 "and add `token: {secret: ray}` to the pool's `ray` settings",
             )
         if status >= 500 or status == 400:
             said = body.decode(errors="replace").strip().rpartition("\n")[2][:300]
-            raise Problem(
+            raise PoolError(
                 "unreachable",
                 f"Ray's dashboard at {self._address} answered {status} ({said}); "
                 "check the cluster with `ray status`",
@@ -124,16 +115,16 @@ class Dashboard:
         if status != 200:
             raise self._not_ray(f"status {status}")
 
-    def _wrong_token(self, how: str) -> Problem:
-        return Problem(
+    def _wrong_token(self, how: str) -> PoolError:
+        return PoolError(
             "credential",
             f"the token for Ray at {self._address} {how}; "
             f"store the right one with `jobctl secret put {self._secret}`, "
             "or remove `ray.token` if Ray's authentication is disabled",
         )
 
-    def _not_ray(self, answer: str) -> Problem:
-        return Problem(
+    def _not_ray(self, answer: str) -> PoolError:
+        return PoolError(
             "unusable",
             f"{self._address} answered with {answer}; "
             "set `ray.address` to the URL of Ray's dashboard, whose usual port is 8265",

@@ -34,7 +34,6 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
     """Return what the attempt's task is to run. Raises OSError if its files can't be listed."""
     key, launch = handover.key, handover.launch
     rlimits = {"NOFILE": launch.nofile, "FSIZE": launch.fsize_bytes, "NPROC": launch.nproc}
-    rlimits_set = {name: value for name, value in rlimits.items() if value is not None}
     entries = _entries(launch.work) if launch.work is not None else []
     digest = hashlib.sha256(msgspec.msgpack.encode(entries)).hexdigest() if entries else ""
     pool = launch.pool or InPool()
@@ -49,7 +48,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "environment": JOB_DEFAULTS | secrets | launch.environment | {"JOBD_ATTEMPT_KEY": key},
         "cwd": launch.cwd,
         "umask": launch.umask,
-        "rlimits": rlimits_set,
+        "rlimits": {name: value for name, value in rlimits.items() if value is not None},
         "has_input": launch.input_json is not None,
         "stdin_input": launch.stdin_input,
         "kill_signal": signal.Signals["SIG" + launch.kill_signal.upper().removeprefix("SIG")],
@@ -82,7 +81,7 @@ def _state(handover: Handover, pool: InPool) -> wire.State:
     }
 
 
-def files_of(handover: Handover, digest: str, *, may_share: bool) -> Iterator[bytes | memoryview]:
+def files_of(handover: Handover, digest: str) -> Iterator[bytes | memoryview]:
     """Yield the archive that the gateway asks for. Raises OSError and JobdError."""
     launch = handover.launch
     work, pool = launch.work, launch.pool or InPool()
@@ -91,8 +90,7 @@ def files_of(handover: Handover, digest: str, *, may_share: bool) -> Iterator[by
         yield from dataset_archive(read_listing(digest, read), read)
     elif launch.checkpoint:
         upload = StateUpload(handover, _entries(work) if work else ())
-        is_shared = digest.startswith(SHARED)
-        yield from upload.shared_part(digest) if is_shared else upload.own_part(may_share=may_share)
+        yield from upload.shared_part(digest) if digest.startswith(SHARED) else upload.own_part()
     elif work is not None:
         yield from archive_of(work, _entries(work))
     else:

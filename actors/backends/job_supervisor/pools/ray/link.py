@@ -33,19 +33,17 @@ from actors.backends.job_supervisor.pools.port import (
     End,
     Events,
     Handover,
+    left_behind,
     working_for,
 )
 from actors.backends.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
 from actors.backends.job_supervisor.spool import PASSABLE
 from actors.backends.ray_gateway.wire import (
-    ESSENTIAL_KEYS,
     NOT_A_FILE,
     OTHER,
-    SHARED_FILES,
     STATE,
     Channel,
     Message,
-    Watchdog,
     cancel,
     in_pieces,
 )
@@ -59,10 +57,6 @@ _UPLOAD_AGAIN_S: Final = 0.1
 _MISSING: Final = (
     "its gateway has ended, or never received it; JobD gives the attempt up within a minute, "
     "when none of its processes can be left"
-)
-_OLD_GATEWAY: Final = (
-    "the pool's gateway is from an earlier release, which can't deliver the job's files; JobD "
-    "replaces it once the pool has been empty for two minutes, so try again then"
 )
 
 # Opens a further connection to the same gateway, and sends its first message.
@@ -91,8 +85,6 @@ class Link:
         self.channel = channel
         self._instance = instance
         self._known = frozenset(welcome["keys"])
-        self._unknown_keys = set(ESSENTIAL_KEYS) - set(welcome.get("understands", ()))
-        self._may_share = SHARED_FILES in welcome.get("understands", ())
         self._dial = dial
         self._events = events
         self._attached: dict[str, Handover] = {}  # until they are forgotten
@@ -116,9 +108,6 @@ class Link:
                 why = f"its files can't be read: {error.strerror}"
                 self._events.ended(key, End("spawn", why, obstacle="files"))
                 return
-            if any(map(launch.get, self._unknown_keys)):
-                self._events.ended(key, End("spawn", _OLD_GATEWAY))
-                return
             if key not in self._known:
                 self._copies[key, STATE].numbers = range(2, 2)  # this node sends the first copy
         elif key not in self._known:
@@ -141,12 +130,10 @@ class Link:
 
     async def run(self) -> None:
         """Pass on reports until the connection ends. Raises OSError."""
-        watchdog = Watchdog(self.channel)
-        watching = asyncio.create_task(watchdog.run())
+        watching = asyncio.create_task(self.channel.watch())
         try:
             while True:
                 message, data = await self.channel.receive()
-                watchdog.heard()
                 if message["op"] == "listed":
                     self._events.listed(message["keys"])
                     self._tell_room()
@@ -166,7 +153,7 @@ class Link:
                 self._events.waiting(key, message["text"])
             case "started":
                 self._events.started(key, message["ran_ms"])
-            case "wrote":
+            case "wrote":  # only a gateway of 0.9.0 sends `is_progress`
                 stream = PROGRESS_STREAM if message.get("is_progress") else message["stream"]
                 self._events.wrote(key, message["position"], stream, data)
             case "want" if message["digest"] not in self._transfers:
@@ -182,7 +169,7 @@ class Link:
 
     def _copied(self, handover: Handover, part: str, message: Message) -> None:
         copies, name = self._copies[handover.key, part], f"{part} copy of {handover.key}"
-        first, end = message.get("numbers", (0, 0))  # an older gateway has a single copy
+        first, end = message["numbers"]
         copies.numbers = range(max(first, copies.numbers.start), end)
         copies.is_awaited, copies.is_last = True, message["is_last"]
         if part == OTHER and copies.is_last:  # the artifacts come first
@@ -215,8 +202,7 @@ class Link:
             channel = await self._dial("put", digest=digest)
             breaks = self._broken_uploads.get(key, [])
             try:
-                files = files_of(handover, digest, may_share=self._may_share)
-                await _send_files(channel, in_pieces(files), breaks)
+                await _send_files(channel, in_pieces(files_of(handover, digest)), breaks)
                 await channel.receive()
             except OSError as error:  # the gateway also hangs up if it has no room or no more need
                 if key in self._attached:
@@ -277,7 +263,7 @@ class Link:
         state_error = await self._store_copies(handover, STATE) or message["end"].get("state_error")
         end = end.without_state(handover.launch, state_error) if state_error else end
         if problem := await self._store_others(handover, message):
-            self._events.left_behind(handover.key, problem)
+            self._events.warned(handover.key, left_behind(problem))
         caches = tuple((path, size) for path, size in end.skipped_caches)  # they arrive as lists
         self._events.ended(handover.key, end._replace(skipped_caches=caches))
 
@@ -296,10 +282,8 @@ class Link:
 
     async def _store_output(self, handover: Handover, size: int, inline: bytes) -> None:
         """Write the output. One that is too large, or no file, stays recognisable as that."""
-        path, most = (
-            Path(handover.directory, "output"),
-            handover.launch.output_bytes or OUTPUT_BYTES,
-        )
+        path = Path(handover.directory, "output")
+        most = handover.launch.output_bytes or OUTPUT_BYTES
         if size == NOT_A_FILE:
             _on_node(path.mkdir, exist_ok=True)
         elif size > most:

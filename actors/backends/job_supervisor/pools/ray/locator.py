@@ -15,7 +15,8 @@ import ssl
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard, Problem, RayJob
+from actors.backends.job_supervisor.pools.errors import PoolError
+from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard, RayJob
 from actors.backends.job_supervisor.pools.upload import packed, release
 from actors.backends.ray_gateway import CERTIFICATE, PASSWORD_DIGEST, PRIVATE_KEY
 from actors.backends.ray_gateway.wire import pinning
@@ -51,7 +52,7 @@ def password_of(cluster: str, salt: str) -> str:
 
 
 class Locator:
-    """Its methods block, and raise Problem."""
+    """Its methods block, and raise PoolError."""
 
     def __init__(self, frame: Configure, settings: RaySettings) -> None:
         secret = settings.token.secret if settings.token else ""
@@ -96,7 +97,7 @@ class Locator:
     def _orphan(self) -> Found | None:
         """Return a gateway that has outlived its Ray job. It is replaced once it is empty."""
         jobs = {number: job for number, job in self._numbered().items() if job.may_be_orphaned}
-        with suppress(ValueError, OSError, Problem):
+        with suppress(ValueError, OSError, PoolError):
             found = self._found(jobs[max(jobs)].metadata or {})
             with socket.create_connection((self.host, found.port), _PROBE_S) as plain:
                 found.tls.wrap_socket(plain).close()
@@ -138,14 +139,14 @@ class Locator:
         except (KeyError, ValueError, ssl.SSLError):
             raise self.foreign("is not a gateway of JobD") from None
 
-    def foreign(self, what: str) -> Problem:
+    def foreign(self, what: str) -> PoolError:
         """Return the problem that the job with the gateway's name can't be used."""
         detail = f"the Ray job {self.name} {what}; end it with `ray job stop {self.name}`"
-        return Problem("unusable", detail)
+        return PoolError("unusable", detail)
 
-    def _did_not_start(self, job: RayJob) -> Problem:
+    def _did_not_start(self, job: RayJob) -> PoolError:
         said = (job.message or job.status).strip().rpartition("\n")[2][:300]
-        return Problem(
+        return PoolError(
             "unusable",
             f"JobD's gateway failed to start on the Ray head ({said}); `ray.gateway` must name a "
             f"port that is free there, and `ray job logs {self.name}` shows the details",

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from actors.backends.job_supervisor.attempt import NEVER
 from actors.backends.job_supervisor.complaints import complain
+from actors.backends.job_supervisor.pools.errors import PoolError
 from actors.backends.job_supervisor.pools.port import CTRL_C_KILL, Events, Handover, working_for
-from actors.backends.job_supervisor.pools.ray.dashboard import Problem
 from actors.backends.job_supervisor.pools.ray.link import Link
 from actors.backends.job_supervisor.pools.ray.locator import Found, Locator
 from actors.backends.ray_gateway.wire import PROTOCOL, Channel, Message, connect, in_time
@@ -53,12 +53,8 @@ class RayPool:
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
-        how: dict[str, Any] = {
-            "reason": reason,
-            "grace_s": grace_s,
-            "is_ctrl_c": reason == CTRL_C_KILL,
-        }
-        self._ask(key, lambda link: link.channel.post("kill", key=key, **how))
+        how = {"key": key, "reason": reason, "grace_s": grace_s, "is_ctrl_c": reason == CTRL_C_KILL}
+        self._ask(key, lambda link: link.channel.post("kill", b"", **how))
 
     def forget(self, key: str) -> None:
         """Remove an attempt from the gateway."""
@@ -95,22 +91,22 @@ class RayPool:
                 opened = await self._open()
                 opened_at = time.monotonic()
                 await self._serve(*opened)
-            except Problem as error:
-                self._events.problem(error.problem, error.detail)
+            except PoolError as error:
+                self._events.problem(error.problem, str(error))
                 if error.problem == "fenced":
                     return
                 wait_s = _UNUSABLE_S if error.problem == "unusable" else wait_s
             except Exception as error:  # the thread must go on, whatever a gateway sends
                 complain(f"the link to a Ray pool has failed: {error!r}")
                 problem = self._locator.foreign(f"doesn't answer as expected ({error!r})")
-                self._events.problem(problem.problem, problem.detail)
+                self._events.problem(problem.problem, str(problem))
             if wait_s < _UNUSABLE_S and time.monotonic() - opened_at > _RETRY_S[0]:
                 wait_s = _RETRY_S[0]  # the connection has worked for a while
             await asyncio.sleep(wait_s)
             wait_s = min(2 * wait_s, _RETRY_S[1])
 
     async def _open(self) -> tuple[Found, Channel, Message]:
-        """Return the gateway, a connection to it, and its welcome. Raises Problem."""
+        """Return the gateway, a connection to it, and its welcome. Raises PoolError."""
         if self._found is not None:  # it can be reached while the dashboard can't
             with suppress(OSError):
                 return await self._greet(self._found)
@@ -134,7 +130,7 @@ class RayPool:
         try:
             welcome, _ = await in_time(channel.receive())
             if welcome["op"] == "refused" and welcome["problem"] == "fenced":
-                raise Problem("fenced", "another node has taken the pool over")
+                raise PoolError("fenced", "another node has taken the pool over")
             if welcome["op"] != "welcome":
                 raise self._locator.foreign("refuses this cluster's password")
         except BaseException:
@@ -145,7 +141,7 @@ class RayPool:
         return found, channel, welcome
 
     async def _serve(self, found: Found, channel: Channel, welcome: Message) -> None:
-        """Use a connection until it ends. Raises Problem."""
+        """Use a connection until it ends. Raises PoolError."""
         dial = partial(self._dial, found)
         link = self._link = Link(channel, found.instance, welcome, dial, self._events)
         replacing = asyncio.create_task(self._disconnect_when_unused(found, channel))
@@ -181,13 +177,13 @@ class RayPool:
             if not self._keys and time.monotonic() - self._used_at >= _REPLACE_S:
                 channel.abort()
 
-    def _unreachable(self, found: Found, error: OSError) -> Problem:
+    def _unreachable(self, found: Found, error: OSError) -> PoolError:
         cause = (
             os.strerror(error.errno)
             if isinstance(error, ConnectionError) and error.errno
             else error
         )
-        return Problem(
+        return PoolError(
             "unreachable",
             f"JobD's gateway at {self._locator.host}:{found.port} can't be reached ({cause}); "
             "check `ray.gateway`, and that this port of the Ray head is open for this node",

@@ -48,13 +48,13 @@ class StateUpload:
         versions = " ".join(member.version for member in self._shared)
         self._digest = SHARED + hashlib.sha256(versions.encode()).hexdigest()
 
-    def own_part(self, *, may_share: bool) -> Iterator[bytes]:
-        """Yield the archive, without the contents of the sent files if it `may_share` them."""
-        if may_share and self._shared:
+    def own_part(self) -> Iterator[bytes]:
+        """Yield the archive, without the contents of the sent files."""
+        if self._shared:
             yield Outline(self._digest, list(self._holes())).encoded()
         for member in self._members:
             yield member.header
-            if not (may_share and member.version):
+            if not member.version:
                 yield from member.body()
         yield TAR_END
 

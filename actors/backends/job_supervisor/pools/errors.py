@@ -1,4 +1,4 @@
-"""The ways in which work at a Kubernetes cluster fails."""
+"""The ways in which work at a pool fails."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ class PoolError(Exception):
 
 
 class RejectedError(Exception):
-    """The API server has responded to one request with an error. The text is the server's."""
+    """Kubernetes has responded to one request with an error. The text is the server's."""
 
     def __init__(self, status: int, message: str, retry_after: str = "") -> None:
         super().__init__(" ".join(message.split()).rstrip(". ") or f"HTTP status {status}")
