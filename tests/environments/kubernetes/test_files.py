@@ -1,11 +1,13 @@
 """What a sidecar can read of its job's container, and what that costs a quick job."""
 
+import tarfile
+
 import msgspec
 import pytest
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.core.files.work_port import ENTRIES
+from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import FolderTerms, Work
 from tests.environments.kubernetes.holder import launch_of
 
@@ -13,7 +15,7 @@ pytestmark = pytest.mark.timeout(400)
 
 KEY = "job/0/1"
 AS_ANOTHER_USER = (
-    "echo app:x:1000:1000::/: >>/etc/passwd; "
+    "echo app:x:1000:1000::/: >>/etc/passwd; mkdir -m 777 /data; "
     'exec start-stop-daemon -S -c app -n none -a /bin/env -- "$@"'
 )
 
@@ -23,6 +25,15 @@ def changes_user(cluster):
     """Return the container for a line, in an image whose entrypoint changes the user."""
     cluster.derive_image("changes:test", {"Entrypoint": ["sh", "-c", AS_ANOTHER_USER, "sh"]})
     return lambda line: {"image": "changes:test", "entrypoint": None, "command": ("sh", "-c", line)}
+
+
+@pytest.fixture
+def locked_out(hold):
+    """Return a holder whose sidecars may not follow a change of user."""
+    sidecar = {"name": "jobd", "securityContext": {"capabilities": {"drop": ["SETUID"]}}}
+    holder = hold(pod_template={"spec": {"containers": [sidecar]}})
+    holder.await_problem("")
+    return holder
 
 
 def with_artifact(directory, pattern):
@@ -49,16 +60,32 @@ def test_a_volume_of_the_image_and_a_file_with_an_old_time_are_kept(holder, clus
     assert kept(holder) == {"jobd-container/data/model", "jobd-container/unpacked"}
 
 
-def test_a_change_of_user_costs_only_the_files_outside_the_folder(holder, changes_user):
-    line = "echo | tee /tmp/lost >/jobd/work/model; sleep 5"
-    assert run(holder, "", container=changes_user(line)).code == 0, holder.logs
-    assert kept(holder) == {"model"}
-    assert "lacks any files outside /jobd/work" in holder.notes[KEY][0]
+def test_a_change_of_user_costs_no_files(holder, changes_user, tmp_path):
+    line = "umask 077; echo | tee /data/other /data/out >/jobd/work/model"
+    work = with_artifact(tmp_path, "/data/out")
+    assert run(holder, "", container=changes_user(line), work=work).code == 0, holder.ends
+    with tarfile.open(tmp_path / ARCHIVE) as artifacts:
+        assert [(each.name, each.size) for each in artifacts] == [("./out", 1)]
+    assert kept(holder) == {"model", "jobd-container/data/other"}
+    assert holder.notes[KEY] == []
 
 
-def test_a_job_is_stopped_if_its_artifacts_are_out_of_reach(holder, changes_user, tmp_path):
-    work = with_artifact(tmp_path, "/tmp/out")
-    end = run(holder, "", container=changes_user("sleep 600"), work=work)
+def test_a_job_that_has_left_root_cannot_write_the_sidecars_files(holder, changes_user):
+    line = 'for top in /proc/*/root/carried; do [ -w "$top" ] && echo open || ls "$top/user"; done'
+    run(holder, "", container=changes_user(f"sleep 2; {line}"))
+    assert b"/carried/user\n" in holder.logs[KEY] and b"open" not in holder.logs[KEY]
+
+
+def test_a_closed_container_costs_only_the_files_outside_the_folder(locked_out, changes_user):
+    line = "echo | tee /data/lost >/jobd/work/model && sleep 5"
+    assert run(locked_out, "", container=changes_user(line)).code == 0, locked_out.logs
+    assert kept(locked_out) == {"model"}
+    assert "lacks any files outside /jobd/work" in locked_out.notes[KEY][0]
+
+
+def test_a_job_is_stopped_if_its_artifacts_are_out_of_reach(locked_out, changes_user, tmp_path):
+    work = with_artifact(tmp_path, "/data/out")
+    end = run(locked_out, "", container=changes_user("sleep 600"), work=work)
     assert (end.reason, "its artifacts would be lost" in end.detail) == ("spawn", True)
 
 

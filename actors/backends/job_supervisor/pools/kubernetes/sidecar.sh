@@ -244,7 +244,7 @@ leave_log() { # SHORT_BYTES
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
 guard() { # STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
-    costly_s=$2 poll_s=1 tries=1
+    costly_s=$2 poll_s=1 tries=10
     [ "$1" != outside ] || poll_s=0.02 tries=500
     trap "outlast_job $4 $5 $7" TERM
     job=$(first_process) && enter # a shell waits for `record`, so it can't end before this
@@ -270,15 +270,37 @@ guard() { # STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
 # The open files keep the job's container and its mounts readable after the job has ended. Of those
 # mounts, a search enters only sent folders and the image's volumes.
 enter() {
-    command exec 4<"/proc/$job/root" 5<"/proc/$job/ns/mnt" || return
+    opener=$$
+    open_container "$job" || opener=$(follow_user) || return
     awk -v top=$CONTAINER '$5 == "/" || $4 ~ /\/volumes\/[0-9a-f]+$/ { next }
         $4 !~ /dir\/jobd\/root\// || $4 ~ /root\/jobd(\/|$)/ { print "-o -path " top $5 }
     ' "/proc/$job/mountinfo" | sed 's/\\040/?/g' >$TOP/mounts
     [ -s $TOP/mounts ] || return
-    [ -e $TOP/start ] || readlink "/proc/$job/cwd" >$TOP/start
-    mkdir $TOP/work && ln -s /proc/$$/fd/4 $TOP/$CONTAINER
-    stat -c %Z $TOP/$CONTAINER/dev >$TOP/entered # when the container was created
+    [ -e $TOP/start ] || (as_job readlink "/proc/$job/cwd") >$TOP/start
+    mkdir $TOP/work && ln -s "/proc/$opener/fd/4" $TOP/$CONTAINER
+    (as_job stat -c %Z $TOP/$CONTAINER/dev) >$TOP/entered # when the container was created
 } 2>/dev/null
+
+open_container() { # PID
+    command exec 4<"/proc/$1/root" 5<"/proc/$1/ns/mnt"
+}
+
+# Even root may look only into its own processes, so a process of the job's new user opens the
+# container. The job can reach $TOP through that process, and must not plant a script there for root.
+follow_user() {
+    chmod go-w $TOP && stat -c '-S %u -G %g' "/proc/$job" >$TOP/user || return
+    pid=$(as_job stay_inside "$job" &)
+    [ "$pid" ] && echo "$pid" || { rm $TOP/user; false; }
+}
+
+stay_inside() { # PID
+    open_container "$1" && echo $$ && exec sleep 2147483647 >/dev/null
+}
+
+as_job() { # COMMAND...: it ends the calling shell
+    [ -s $TOP/user ] || { "$@"; exit; }
+    exec nsenter $(cat $TOP/user) sh -c 'eval "$JOBD_SIDECAR"' jobd "$@"
+}
 
 is_costly() {
     [ "$costly_s" ] && [ $(($(date +%s) - $(stat -c %Y $TOP/sent))) -ge "$costly_s" ]
@@ -356,10 +378,10 @@ look_at_copy() { # PATH: of a volume's copy
     echo end
 }
 
-pack() { # BYTES [FOLDER]: the size of the names on stdin, one a line, and where they are
+pack() { # BYTES FOLDER [OPTION]: the size of the names on stdin, one a line, and where they are
     IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
-    cd "$ROOT${2:-/jobd/work}" || exit 3
-    archive $(head -c "$1")
+    cd "$ROOT$2" || exit 3
+    archive $3 $(head -c "$1")
 }
 
 # Begins with the job's first directory, or with an empty line if its container is closed to JobD.
@@ -368,12 +390,15 @@ written() { # [HAS_ENDED]
     cd $ROOT/jobd || exit 3
     [ -z "$1" ] || chmod -R u+rX work 2>/dev/null
     stamps work | pick '!($0 in listed)' $TOP/sent
-    if read -r since 2>/dev/null <$TOP/entered && cd $TOP; then
-        set -f -- -name site-packages -o -name dist-packages -o -name node_modules
-        CHANGED='%Z ' stamps $CONTAINER/ $CONTAINER/jobd/home \( "$@" $(cat mounts) \) -prune -o |
-            pick "\$1 > $since || \$1 == $since && \$3 >= $since { sub(/[0-9]+ /, x); print }"
-    fi
+    [ ! -s $TOP/entered ] || (as_job written_outside)
     echo end
+}
+
+written_outside() {
+    cd $TOP && read -r since <entered
+    set -f -- -name site-packages -o -name dist-packages -o -name node_modules
+    CHANGED='%Z ' stamps $CONTAINER/ $CONTAINER/jobd/home \( "$@" $(cat mounts) \) -prune -o |
+        pick "\$1 > $since || \$1 == $since && \$3 >= $since { sub(/[0-9]+ /, x); print }"
 }
 
 # -- the job's saved state. The file `unsaved` arrives with it. The image's code is no part of it.
@@ -398,10 +423,8 @@ folders() { # FOLDER...
     echo end
 }
 
-save_named() { # BYTES: of the names on stdin, one a line
-    IFS=$(printf '\n.') && IFS=${IFS%.} && set -f
-    cd $ROOT/jobd || exit 3
-    archive --no-recursion $(head -c "$1")
+save_named() { # BYTES
+    pack "$1" /jobd --no-recursion
 }
 
 has_stopped() {

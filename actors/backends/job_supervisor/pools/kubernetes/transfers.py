@@ -251,7 +251,8 @@ class Transfers:
     async def _pack(self, names: bytes, top: str, archive: BinaryIO, start: int) -> list[str]:
         archive.truncate(archive.seek(start))
         function = "save_named" if top == _SAVED else "pack"  # in 0.9.0, `pack` takes no folder
-        arguments = (function, len(names), top)
+        user = ["as_job"] if top.startswith(_OUTSIDE) else []
+        arguments = (*user, function, len(names), top)
         errors = await self._run(arguments, stdin=[names], take=into(archive), is_long=True)
         await asyncio.to_thread(_cut_off_end, archive, start)
         return _UNREADABLE.findall(errors)
