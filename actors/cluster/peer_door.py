@@ -44,12 +44,16 @@ _ENCODER: Final = msgspec.msgpack.Encoder()
 
 
 class ReadPeerLog(msgspec.Struct, frozen=True):
-    """Answered with a PeerLog of this node's own attempt, or NotFound."""
+    """Answered with a PeerLog of this node's own attempt, or NotFound.
+
+    Unless the asker `takes_whole_records`, each line is a record, as nodes of 0.9.0 expect.
+    """
 
     attempt: str
     from_seq: int
     limit: int
     stream: int | None = None
+    takes_whole_records: bool = False
 
 
 class PeerLog(msgspec.Struct, frozen=True):
@@ -119,6 +123,7 @@ PEER_TYPES: Final = (
 
 class _LogOf(msgspec.Struct, frozen=True):
     reply: ReplyTo
+    takes_whole_records: bool
 
 
 class _EventsOf(msgspec.Struct, frozen=True):
@@ -162,7 +167,9 @@ class PeerDoor(LoopActor):
         """Pass the question to the actor that has the files."""
         assert context.reply is not None, "ReadPeerLog is an ask"
         asked = ReadLog(message.attempt, message.from_seq, message.limit, message.stream)
-        return [Ask(addresses.RUN_LOG, asked, tag=_LogOf(context.reply))]
+        return [
+            Ask(addresses.RUN_LOG, asked, tag=_LogOf(context.reply, message.takes_whole_records))
+        ]
 
     @handles(CopyPieces, ReadOutputCopy, ReadMetrics)
     def pass_on(
@@ -214,7 +221,9 @@ class PeerDoor(LoopActor):
         """Answer who asked, in a type of the wire."""
         tag = message.tag
         if isinstance(tag, _LogOf):
-            return [Reply(tag.reply, PeerLog(message.value))]
+            page: LogPage = message.value
+            records = page.records if tag.takes_whole_records else page.lines()
+            return [Reply(tag.reply, PeerLog(page._replace(records=records)))]
         assert isinstance(tag, _EventsOf), "nothing else is asked"
         return [Reply(tag.reply, PeerEvents.of(message.value))]
 

@@ -40,8 +40,8 @@ from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.base.watch import Screen
 from jobd.cli.base.whole_lists import read_list
 from jobd.cli.jobs.follow import poll
-from jobd.cli.jobs.job_details import logs_among
 from jobd.cli.jobs.leaving import staying_with
+from jobd.cli.jobs.several_logs import print_logs
 from jobd.cli.pipelines.run_ending import end_run
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
 from jobd.cli.specs.spec_command import ARGV, SpecCommand
@@ -185,8 +185,8 @@ def logs(
     client = session.client
     body = _ended(client, group_id, None) if follow else client.call(Ops.get_broadcast(group_id))
     nodes = [node for group in _GROUPS for node in body[group] if node["job"]]
-    for node in sorted(nodes, key=lambda node: node["name"]):
-        logs_among(session, node["job"], node["name"], follow=False, since=since, tail=tail)
+    names = {node["job"]: node["name"] for node in sorted(nodes, key=lambda node: node["name"])}
+    print_logs(session, names, follow=False, since=since, tail=tail)
 
 
 def wait(session: Session, group_id: str, deadline: float | None) -> tuple[dict[str, Any], int]:

@@ -18,11 +18,10 @@ from jobd.api.views.job_views import Accepted, JobDetail
 from jobd.client.api import Api
 from jobd.client.failover import Nodes
 from jobd.client.flow import Flow, Items, Work
-from jobd.client.follow import Follow
 from jobd.client.handles import NAMESPACE, connect_actors, find_actor
 from jobd.client.http_threads import HttpThreads
 from jobd.client.jobs import submit
-from jobd.client.operation import Operation, Spec
+from jobd.client.operation import ItemStream, Operation, Spec
 from jobd.client.retry import Patience, Retry, nodes_and_patience
 from jobd.client.runner import Runner, StreamPosition
 from jobd.client.silence import Silence
@@ -224,20 +223,20 @@ class AsyncClient(Api[Awaited]):
             except StopIteration:
                 return
             answer = None
-            if isinstance(step, Operation):
-                try:
+            try:
+                if isinstance(step, Operation):
                     answer = await self.call(step)
-                except JobdError as error:
-                    answer = error
-            elif isinstance(step, Follow):
-                async with aclosing(self.follow(step)) as items:
-                    async for item in items:
+                elif isinstance(step, ItemStream):
+                    async with aclosing(self.follow(step)) as items:
+                        async for item in items:
+                            yield item
+                else:
+                    for item in step:
                         yield item
-            else:
-                for item in step:
-                    yield item
+            except JobdError as error:
+                answer = error
 
-    async def follow(self, stream: Follow) -> AsyncGenerator[Any, None]:
+    async def follow(self, stream: ItemStream) -> AsyncGenerator[Any, None]:
         """Yield a stream's items, across broken links."""
         retry = Retry(stream.operation, self._nodes, self._runner.patience)
         position = StreamPosition(stream.operation, stream.after, self._nodes, retry)
@@ -247,11 +246,11 @@ class AsyncClient(Api[Awaited]):
             try:
                 async with aclosing(listen(rest, place, retry)) as parts:
                     async for part in parts:
-                        for told in map(stream.read, position.advance(part, place)):
+                        for item in position.advance(part, place):
+                            for told in stream.read(item):
+                                yield told
                             if stream.is_over:
                                 return
-                            if told is not None:
-                                yield told
             except JobdError as error:
                 await asyncio.sleep(retry.after(error, place))
 

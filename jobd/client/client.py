@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
-from contextlib import closing
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar, overload
 
-from actors.errors import JobdError
 from jobd.api.views.job_views import Accepted, JobDetail
 from jobd.client.api import Api
-from jobd.client.flow import Flow, Items, run_flow
-from jobd.client.follow import Follow
+from jobd.client.flow import Flow, Items, run_flow, run_items
 from jobd.client.handles import NAMESPACE, connect_actors, find_actor
 from jobd.client.jobs import submit
-from jobd.client.operation import Operation, Spec
+from jobd.client.operation import ItemStream, Operation, Spec
 from jobd.client.retry import nodes_and_patience
 from jobd.client.runner import Runner
 from jobd.client.verb import Blocking
@@ -145,24 +142,8 @@ class Client(Api[Blocking]):
 
     def items(self, asked: Items[T]) -> Generator[T, None, None]:
         """Yield what a list or a stream has."""
-        answer: Any = None
-        while True:
-            try:
-                step = asked.throw(answer) if isinstance(answer, JobdError) else asked.send(answer)
-            except StopIteration:
-                return
-            answer = None
-            if isinstance(step, Operation):
-                try:
-                    answer = self.call(step)
-                except JobdError as error:
-                    answer = error
-            else:
-                yield from self.follow(step) if isinstance(step, Follow) else step
+        return run_items(asked, self.call, self.follow)
 
-    def follow(self, stream: Follow) -> Generator[Any, None, None]:
+    def follow(self, stream: ItemStream) -> Generator[Any, None, None]:
         """Yield a stream's items, across broken links."""
-        with closing(self._runner.follow(stream.operation, stream.after)) as items:
-            while not stream.is_over:
-                if (told := stream.read(next(items))) is not None:
-                    yield told
+        return self._runner.read(stream)

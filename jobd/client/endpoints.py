@@ -135,6 +135,7 @@ class Ops:
     get_live_file = Endpoint("GET /jobs/{id}/live/file", "read")
 
     read_logs = Endpoint("GET /jobs/{id}/logs", "read")
+    stream_log_pages = Endpoint("GET /jobs/{id}/logs/pages", "safe")
     stream_logs = Endpoint("GET /jobs/{id}/logs/stream", "safe")
     summarize_jobs = Endpoint("GET /jobs/summary", "read")
     get_job_overview = Endpoint("GET /jobs/overview", "read")

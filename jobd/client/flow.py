@@ -8,17 +8,16 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Container, Generator, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar, Union
+from collections.abc import Callable, Container, Generator, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, TypeAlias, TypeVar
 
-from actors.errors import AskTimeout
+from actors.errors import AskTimeout, JobdError
 from jobd.client.lost_data import missing_history
-from jobd.client.operation import Operation
+from jobd.client.operation import ItemStream, Operation
 from jobd.notices import report
 
 if TYPE_CHECKING:
     from jobd.api.views.page import Page
-    from jobd.client.follow import Follow
 
 T = TypeVar("T")
 Call: TypeAlias = Callable[[Operation[Any]], Any]  # performs an operation, from any thread
@@ -31,7 +30,7 @@ class Work(NamedTuple):
 
 
 Flow: TypeAlias = Generator[Operation[Any] | Work, Any, T]
-Items: TypeAlias = Generator[Union[Operation[Any], "Follow", Sequence[T]], Any, None]
+Items: TypeAlias = Generator[Operation[Any] | ItemStream | Sequence[T], Any, None]
 
 _PAGE: Final = 100  # items asked for at once
 _WAIT_S: Final = 30.0  # of one long poll; the node's own bound is above
@@ -66,6 +65,26 @@ def run_flow(flow: Operation[T] | Flow[T], call: Call) -> T:
     except StopIteration as done:
         value = done.value
         return value
+
+
+def run_items(
+    flow: Items[T], call: Call, follow: Callable[[ItemStream], Iterable[T]]
+) -> Generator[T, None, None]:
+    """Yield what a list or a stream has, in the caller's thread."""
+    answer: Any = None
+    while True:
+        try:
+            step = flow.throw(answer) if isinstance(answer, JobdError) else flow.send(answer)
+        except StopIteration:
+            return
+        answer = None
+        try:
+            if isinstance(step, Operation):
+                answer = call(step)
+            else:
+                yield from follow(step) if isinstance(step, ItemStream) else step
+        except JobdError as error:
+            answer = error
 
 
 def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = None) -> Items[T]:

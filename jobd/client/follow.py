@@ -8,7 +8,7 @@ import msgspec
 
 from jobd.api.base.message import ApiItem
 from jobd.api.views.log_views import LogLine
-from jobd.client.operation import Operation
+from jobd.client.operation import ItemStream, Operation
 
 
 class Gap(msgspec.Struct, frozen=True):
@@ -20,7 +20,7 @@ class Gap(msgspec.Struct, frozen=True):
     what: dict[str, Any]
 
 
-class Follow:
+class Follow(ItemStream):
     """A stream to read from `after`, and the view for each kind of item."""
 
     def __init__(
@@ -39,18 +39,18 @@ class Follow:
         self.after = after
         self._ends_with = ends_with
 
-    def read(self, item: ApiItem) -> Any:
-        """Return an item's view or a Gap, or None for a heartbeat or the end."""
+    def read(self, item: ApiItem) -> list[Any]:
+        """Return an item's view or a Gap, or nothing for a heartbeat or the end."""
         if item.event == self._ends_with:
             self.is_over = True
-            return None
+            return []
         if item.event in ("gap", "unreachable"):
             gap = Gap(msgspec.json.decode(item.data))
             self.has_loss |= gap.what.get("skipped", item.event == "gap")
-            return gap
+            return [gap]
         if (kind := self._kinds.get(item.event)) is None:
-            return None
+            return []
         self.is_empty = False
         view = msgspec.json.decode(item.data, type=kind)
         self.has_loss |= isinstance(view, LogLine) and view.truncated
-        return view
+        return [view]

@@ -9,12 +9,13 @@ import json
 import math
 import os
 import time
-from collections.abc import Callable, Mapping
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Generic, Literal, NamedTuple, Protocol, TypeAlias, TypeVar
 
 from actors.errors import InvalidInput
 from actors.model.ids import make_id
-from jobd.api.base.exchange import ApiReply
+from jobd.api.base.exchange import ApiItem, ApiReply
 from jobd.api.base.failure import accepted
 
 T = TypeVar("T")
@@ -108,6 +109,18 @@ class Operation(NamedTuple, Generic[T_co]):
 
     def _requesting(self, **fields: Any) -> Operation[T_co]:
         return Operation(self.request._replace(**fields), *self[1:])
+
+
+class ItemStream(ABC):
+    """The stream of an operation, which is read from the id `after` until it `is_over`."""
+
+    operation: Operation[Any]
+    after: str
+    is_over: bool
+
+    @abstractmethod
+    def read(self, item: ApiItem) -> Sequence[Any]:
+        """Return what the caller gets for an item."""
 
 
 def mint_key(given: str | None = None) -> str:

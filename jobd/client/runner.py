@@ -17,8 +17,8 @@ from actors.errors import ActorUnavailable, JobdError
 from jobd.api.base.exchange import ApiItem, ApiReply
 from jobd.api.base.failure import error_of
 from jobd.client.failover import Nodes
-from jobd.client.flow import Flow, run_flow
-from jobd.client.operation import Operation
+from jobd.client.flow import Flow, Items, run_flow, run_items
+from jobd.client.operation import ItemStream, Operation
 from jobd.client.pool import Pool
 from jobd.client.retry import Patience, Retry
 
@@ -54,6 +54,16 @@ class Runner:
     def run(self, flow: Operation[T] | Flow[T]) -> T:
         """Perform one operation or several."""
         return run_flow(flow, self.call)
+
+    def items(self, flow: Items[T]) -> Generator[T, None, None]:
+        """Yield what a list or a stream has."""
+        return run_items(flow, self.call, self.read)
+
+    def read(self, stream: ItemStream) -> Generator[Any, None, None]:
+        """Yield what a stream makes of its items, until it is over."""
+        with closing(self.follow(stream.operation, stream.after)) as items:
+            while not stream.is_over:
+                yield from stream.read(next(items))
 
     def follow(self, asked: Operation[Any], after: str = "") -> Generator[ApiItem, None, None]:
         """Yield the items of a stream, across broken connections, until the caller stops."""

@@ -51,12 +51,14 @@ def in_thread(function: Callable[[*Arguments], T], *arguments: *Arguments) -> Fu
     return future
 
 
-def overlapped(request: Callable[[A], T], arguments: Iterable[A]) -> Iterator[T]:
+def overlapped(
+    request: Callable[[A], T], arguments: Iterable[A], at_once: int = _AT_ONCE
+) -> Iterator[T]:
     """Yield the result of a request for each argument, in order, with a few requests under way."""
     under_way: deque[Future[T]] = deque()
     for argument in arguments:
         under_way.append(in_thread(request, argument))
-        if len(under_way) == _AT_ONCE:
+        if len(under_way) == at_once:
             yield under_way.popleft().result()
     while under_way:
         yield under_way.popleft().result()

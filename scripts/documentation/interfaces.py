@@ -167,6 +167,9 @@ An `unreachable` event means that an attempt's `node` can't be reached, and `fro
 missing record. The stream skips the attempt if it has finished. If the attempt is still running,
 the stream continues when the node is back.
 
+`/logs/pages` doesn't wait for output. It sends each task's log so far as `page` events, and closes
+with `end`, or with a `problem` if a page can't be read.
+
 ## Problems
 
 | code | status | title |

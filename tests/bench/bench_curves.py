@@ -22,7 +22,7 @@ from actors.core.disk.ports import LogPage
 from actors.core.gpu.meter import GpuMeter
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.supervisor.log_record import STDERR, LogRecord
-from jobd.api.jobs.log_search import last_lines, line_filter
+from jobd.api.jobs.log_search import LineFilter, last_lines
 from tests.bench.processes import rss_mib
 from tests.bench.report import Report
 
@@ -58,7 +58,7 @@ async def opening_ms(logs: JobLogs) -> tuple[float, float]:
     began = time.process_time()
     assert LogSummaries(logs, meter=GpuMeter).read(_ASKED).curves["loss"]
     between = time.process_time()
-    await last_lines(read, line_filter("", None), None, 100, read_recent)
+    await last_lines(read, LineFilter(), None, 100, read_recent)
     return 1000 * (between - began), 1000 * (time.process_time() - between)
 
 

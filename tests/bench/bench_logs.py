@@ -1,21 +1,29 @@
-"""A job that writes 20 MB/s for ten seconds on a real node, with a live reader over HTTP.
+"""What it costs to follow a job that writes 20 MB/s, and to read and search a log of 20 MB.
 
-Run: scripts/bench logs [--mb-per-s N] [--seconds N]. Says whether every byte arrived, whether the
-job kept its rate (its pipe is the only brake), how far behind the reader was at the job's end, and
-the resident memory at its highest of node and job supervisor.
+Run: scripts/bench logs [PART...] [--mb-per-s N] [--seconds N] [--lines N] [--against CHECKOUT].
+`live` says whether every byte arrived, whether the job kept its rate (its pipe is the only brake),
+how far behind the reader was at the job's end, and the resident memory at its highest of node and
+job supervisor. `stored` gives the node's CPU time for reading and searching a finished job's log.
+With `--against`, it does the same with the node and the clients of another checkout.
 """
 
 from __future__ import annotations
 
 import argparse
 import hashlib
+import os
+import statistics
+import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
+from functools import partial
 from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
+from tests.bench.installation import install
 from tests.bench.processes import cpu_s, rss_mib
 from tests.bench.report import Report, percentile
 from tests.integration.node.event_stream import stream
@@ -36,6 +44,15 @@ for i in range(0, count):
     time.sleep(max(0.0, began + (i + 1) / per_s - time.monotonic()))
 os.write(2, b"%f\\n" % (time.monotonic() - began))
 """
+_PRINTER: Final = "import sys\nfor n in range(int(sys.argv[1])): print(f'line {n:07} ' + 'x' * 86)"
+_LIBRARY_READER: Final = """
+import sys
+from jobd.client import Client
+with Client() as client:
+    sys.stdout.writelines(line.text for line in client.logs(sys.argv[1]))
+"""
+_ROUNDS: Final = 3
+_PARTS: Final = ("live", "stored")
 
 
 def measure(report: Report, node: NodeProcess, mb_per_s: float, seconds: float) -> None:
@@ -80,18 +97,86 @@ def measure_delay(report: Report, node: NodeProcess) -> None:
     report.add("delay of a single line, p50", percentile(late_ms, 50), "ms", at_most=200)
 
 
+def stored_log_costs(data: Path, python: Path, lines: int) -> dict[str, float]:
+    """Return the node's median CPU seconds for each way of reading a finished job's log."""
+    node = NodeProcess(data)
+    node.use_python(python)
+    try:
+        node.start()
+        job_id = node.submit(cmd=sys.executable, args=["-S", "-c", _PRINTER, str(lines)])
+        assert node.ended(job_id)["state"] == "succeeded"
+        address = {"JOBD_URL": node.url, "JOBD_TOKEN": node.token, "HOME": str(data.parent)}
+
+        def read(*program: str) -> None:
+            command = [python, "-P", *program, job_id]
+            printed = subprocess.check_output(command, env=os.environ | address)
+            assert len(printed) == 100 * lines
+
+        ways = {
+            "jobctl logs": partial(read, "-m", "jobd.cli", "logs"),
+            "Client.logs": partial(read, "-c", _LIBRARY_READER),
+            "a search from the end": partial(_search_backwards, node, job_id),
+            "a search from the start": partial(_search_forwards, node, job_id),
+        }
+        return {name: _median_cpu_s(node, way) for name, way in ways.items()}
+    finally:
+        node.end()
+
+
+def _search_backwards(node: NodeProcess, job_id: str) -> None:
+    path = f"/jobs/{job_id}/logs?q=line+0000007&tail=100"
+    pages = [node.call("GET", path)]
+    while before := pages[-1]["next_before"]:
+        pages.append(node.call("GET", f"{path}&before={before}"))
+    assert [item["seq"] for page in pages for item in page["items"]] == [7]
+
+
+def _search_forwards(node: NodeProcess, job_id: str) -> None:
+    path = f"/jobs/{job_id}/logs?q=line+0000007"
+    pages = [node.call("GET", path)]
+    while not pages[-1]["end"]:
+        pages.append(node.call("GET", f"{path}&from={pages[-1]['next_from']}"))
+    assert [item["seq"] for page in pages for item in page["items"]] == [7]
+
+
+def _median_cpu_s(node: NodeProcess, action: Callable[[], None]) -> float:
+    costs = []
+    for _ in range(_ROUNDS):
+        before = cpu_s([node.pid])
+        action()
+        costs.append(cpu_s([node.pid]) - before)
+    return statistics.median(costs)
+
+
+def measure_stored(report: Report, data: Path, lines: int, against: Path | None) -> None:
+    """Report what a finished log costs this checkout's node, and that of another checkout."""
+    pythons = {"this": Path(sys.executable)}
+    if against:
+        pythons["other"] = install(against.resolve(), "old")
+    for side, python in pythons.items():
+        for way, cost_s in stored_log_costs(data / side, python, lines).items():
+            report.add(f"{side} checkout, node's CPU for {way}", cost_s, "s")
+
+
 def main() -> None:
     """Run what the command line asks for."""
     parser = argparse.ArgumentParser(prog="scripts/bench logs", description=__doc__)
+    parser.add_argument("parts", nargs="*", choices=_PARTS)
     parser.add_argument("--mb-per-s", type=float, default=20.0)
     parser.add_argument("--seconds", type=float, default=10.0)
+    parser.add_argument("--lines", type=int, default=200_000, help="of 100 bytes each")
+    parser.add_argument("--against", type=Path, metavar="CHECKOUT")
     asked = parser.parse_args()
+    parts = asked.parts or _PARTS
     with tempfile.TemporaryDirectory() as directory:
         data = Path(directory)
         report = Report("logs", data)
-        with running(data / "node") as node:
-            measure(report, node, asked.mb_per_s, asked.seconds)
-            measure_delay(report, node)
+        if "live" in parts:
+            with running(data / "node") as node:
+                measure(report, node, asked.mb_per_s, asked.seconds)
+                measure_delay(report, node)
+        if "stored" in parts:
+            measure_stored(report, data, asked.lines, asked.against)
         report.keep()
 
 

@@ -30,7 +30,7 @@ TINY_RUNS = {
     "jobs": "latency queued --rounds 1 --queued 500",
     "js": "latency commands --rounds 1 --jobs 32",
     "listeners": "10",
-    "logs": "--mb-per-s 1 --seconds 1",
+    "logs": "--mb-per-s 1 --seconds 1 --lines 1000",
     "mesh": "0.05",
     "copies": "--mib 8 --rounds 1",
     "move": "--mib 4 --rounds 2",

@@ -25,6 +25,7 @@ import os
 import re
 import stat
 import time
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -94,22 +95,26 @@ def chunk_name(first_seq: int) -> str:
 
 def chunks_of(directory: Path) -> list[tuple[int, Path]]:
     """Return (first seq, path) of a directory's chunks, in order; none when it is gone."""
+    return [(first, directory / name) for first, name in _chunk_names(directory)]
+
+
+def chunks_behind(directory: Path, seq: int) -> Iterator[Path]:
+    """Return a directory's chunks that reach beyond a sequence number, in order."""
+    chunks = _chunk_names(directory)
+    begun = sum(first <= seq for first, _ in chunks)
+    return (directory / name for _, name in chunks[max(0, begun - 1) :])  # a page needs only a few
+
+
+def _chunk_names(directory: Path) -> list[tuple[int, str]]:
     try:
         names = os.listdir(directory)  # noqa: PTH208 - hot path
     except FileNotFoundError:
         return []
     return sorted(
-        (int(name.removesuffix(CHUNK_SUFFIX)), directory / name)
+        (int(first), name)
         for name in names
-        if name.endswith(CHUNK_SUFFIX) and name.removesuffix(CHUNK_SUFFIX).isdecimal()
+        if name.endswith(CHUNK_SUFFIX) and (first := name.removesuffix(CHUNK_SUFFIX)).isdecimal()
     )
-
-
-def chunks_behind(directory: Path, seq: int) -> list[Path]:
-    """Return a directory's chunks that reach beyond a sequence number, in order."""
-    chunks = chunks_of(directory)
-    begun = [first for first, _ in chunks if first <= seq]
-    return [path for first, path in chunks if not begun or first >= begun[-1]]
 
 
 def logged_seq(directory: Path) -> int:

@@ -46,9 +46,10 @@ from actors.core.spec.job_types import JOB_TYPES
 from actors.core.supervisor.log_record import (
     MARKS_LOSS,
     LogRecord,
+    joined_records,
     line_count,
-    lines_of,
     sound_records,
+    split_at,
 )
 from actors.errors import NotFound
 from actors.limits import LOG_CHUNK_BYTES, LOG_PAGE_BYTES
@@ -248,22 +249,28 @@ def _page(
     stream: int | None,
     end_seq: int | None,
 ) -> LogPage:
-    """Cut a page out of chunks' bytes; `end_seq` is None while the log grows."""
+    """Cut a page out of chunks' bytes; `end_seq` is None while the log grows.
+
+    Only the records at the page's edges are cut, because most readers don't need single lines.
+    """
     records: list[LogRecord] = []
     gaps: list[tuple[int, int]] = []
-    expected, size = from_seq, 0
-    for record, _ in chain.from_iterable(map(sound_records, chunks)):
-        behind = record.seq + line_count(record.data)
+    expected, lines_left, bytes_left = from_seq, limit, LOG_PAGE_BYTES
+    for record, behind in chain.from_iterable(joined_records(each, from_seq) for each in chunks):
         if behind <= expected:
             continue
         if record.seq > expected:
             gaps.append((expected, record.seq))
         if stream is None or record.stream == stream:
-            for line in lines_of(record, expected):
-                if len(records) >= limit or size >= LOG_PAGE_BYTES:
-                    return LogPage(records, line.seq, False, gaps)
-                records.append(line)
-                size += len(line.data)
+            unread = split_at(record, expected)[1] if record.seq < expected else record
+            count = behind - unread.seq
+            fitting = min(lines_left, _lines_within(unread.data, bytes_left, count))
+            if fitting < count:
+                if fitting:
+                    records.append(split_at(unread, unread.seq + fitting)[0])
+                return LogPage(records, unread.seq + fitting, False, gaps)
+            records.append(unread)
+            lines_left, bytes_left = lines_left - count, bytes_left - len(unread.data)
         elif record.flags & MARKS_LOSS:  # the reader of one stream must learn of it too
             gaps.append((record.seq, behind))
         expected = behind
@@ -271,3 +278,10 @@ def _page(
         gaps.append((expected, end_seq))
         expected = end_seq
     return LogPage(records, expected, end_seq is not None, gaps)
+
+
+def _lines_within(data: bytes, size: int, count: int) -> int:
+    """Return how many of a record's `count` lines begin within its first `size` bytes."""
+    if size <= 0:
+        return 0
+    return count if len(data) <= size else data.count(b"\n", 0, size - 1) + 1

@@ -9,7 +9,7 @@ from typing import NamedTuple, Protocol, Self
 import msgspec
 
 from actors import limits
-from actors.core.supervisor.log_record import LogRecord
+from actors.core.supervisor.log_record import LogRecord, lines_of
 from actors.core.supervisor.supervisor_protocol import NodeFrame
 from actors.model.event import Event
 
@@ -171,7 +171,7 @@ class EventLog(Protocol):
 
 
 class LogPage(NamedTuple):
-    """Lines of one attempt's log, in order.
+    """Records of one attempt's log, in order. A record may have many lines.
 
     `next_seq` is where to continue, and `end` means that no more lines will follow. `gaps` are the
     ranges [from, to) of sequence numbers that can no longer be read.
@@ -181,6 +181,10 @@ class LogPage(NamedTuple):
     next_seq: int
     end: bool
     gaps: list[tuple[int, int]]
+
+    def lines(self) -> list[LogRecord]:
+        """Return a record for each line."""
+        return list(lines_of(self.records))
 
 
 class DiskUsage(NamedTuple):

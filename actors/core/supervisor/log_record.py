@@ -14,7 +14,7 @@ so a missing number means missing output.
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 import google_crc32c
@@ -32,6 +32,8 @@ MARKS_LOSS: Final = TRUNCATED | MISSING
 _CRC_FROM: Final = 8
 _HEADER: Final = struct.Struct("<IIQQBB")
 _COVERED: Final = struct.Struct("<QQBB")
+_HEADER_WITH_KIND: Final = struct.Struct("<IIQ10s")  # time, stream and flags as one value
+_LENGTH_AND_SEQ: Final = struct.Struct("<I4xQ")
 HEADER_BYTES: Final = _HEADER.size
 
 
@@ -91,19 +93,85 @@ def sound_records(data: bytes) -> Iterator[tuple[LogRecord, int]]:
             yield record, offset
 
 
+def joined_records(data: bytes, from_seq: int) -> Iterator[tuple[LogRecord, int]]:
+    """Yield the sound records from about `from_seq` on, each with the sequence number behind it.
+
+    A job that prints without a buffer leaves many tiny records. Those of one millisecond and one
+    stream are joined, so that no later step has to handle them one by one.
+    """
+    for start, end, last_seq, parts in _runs(data, _offset_before(data, from_seq)):
+        _, _, seq, time_ms, stream, flags = _HEADER.unpack_from(data, start)
+        run = LogRecord(seq, time_ms, stream, flags, b"".join(parts))
+        behind = seq_behind(run)
+        if len(parts) == 1 or (not flags and behind == last_seq + line_count(parts[-1])):
+            yield run, behind
+        else:
+            yield from ((each, seq_behind(each)) for each, _ in sound_records(data[start:end]))
+
+
+def _runs(data: bytes, start: int) -> Iterator[tuple[int, int, int, list[bytes]]]:
+    """Group the sound records by time, stream and flags.
+
+    Yield the offsets of each group's start and end, its last record's `seq`, and their bytes.
+    """
+    unpack, checksum, size = _HEADER_WITH_KIND.unpack_from, google_crc32c.value, len(data)
+    run_start, run_kind, last_seq = start, b"", 0
+    parts: list[bytes] = []
+    while (body := start + HEADER_BYTES) <= size:
+        length, crc, seq, kind = unpack(data, start)
+        end = body + length
+        if end <= size and checksum(data[start + _CRC_FROM : end]) == crc:
+            if kind != run_kind:
+                if parts:
+                    yield run_start, start, last_seq, parts
+                run_start, run_kind, parts = start, kind, []
+            parts.append(data[body:end])
+            last_seq = seq
+        start = end
+    if parts:
+        yield run_start, size, last_seq, parts
+
+
+def _offset_before(data: bytes, wanted_seq: int) -> int:
+    """Return where the last record at or below a sequence number begins; 0 if it is damaged."""
+    found = start = 0
+    unpack, last_start = _LENGTH_AND_SEQ.unpack_from, len(data) - HEADER_BYTES
+    while start <= last_start:
+        length, seq = unpack(data, start)
+        if seq > wanted_seq:
+            break
+        found, start = start, start + HEADER_BYTES + length
+    try:
+        decode_record(data, found)
+    except Torn:
+        return 0
+    return found
+
+
 def line_count(data: bytes) -> int:
     """Return how many sequence numbers these bytes take: their lines, an open one included."""
     return data.count(b"\n") + (not data.endswith(b"\n"))
 
 
-def lines_of(record: LogRecord, from_seq: int = 0) -> Iterator[LogRecord]:
-    """Yield the lines of a record from a sequence number on, each with its own."""
-    first, time_ms, stream, flags, data = record
-    find, size = data.find, len(data)
-    start = 0
-    for _ in range(first, from_seq):
-        start = find(b"\n", start) + 1
-    for seq in range(max(first, from_seq), first + line_count(data)):
-        end = find(b"\n", start) + 1 or size
-        yield LogRecord(seq, time_ms, stream, flags, data[start:end])
-        start = end
+def seq_behind(record: LogRecord) -> int:
+    """Return the sequence number that follows a record's last line."""
+    data = record.data
+    newlines = len(data) - len(data.replace(b"\n", b""))  # for usual lines, far faster than `count`
+    return record.seq + newlines + (not data.endswith(b"\n"))
+
+
+def split_at(record: LogRecord, seq: int) -> tuple[LogRecord, LogRecord]:
+    """Cut a record before one of its lines, which must not be the first."""
+    data = record.data
+    rest = data.split(b"\n", seq - record.seq)[-1]
+    return record._replace(data=data[: -len(rest)]), record._replace(seq=seq, data=rest)
+
+
+def lines_of(records: Iterable[LogRecord]) -> Iterator[LogRecord]:
+    """Yield each line of some records as a record of its own."""
+    for first, time_ms, stream, flags, data in records:
+        start = 0
+        for seq in range(first, first + line_count(data)):
+            end = data.find(b"\n", start) + 1 or len(data)
+            yield LogRecord(seq, time_ms, stream, flags, data[start:end])
+            start = end

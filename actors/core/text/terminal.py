@@ -46,7 +46,12 @@ def colour_codes(output: bytes) -> bytes:
 
 def without_escapes(output: bytes) -> bytes:
     """Remove the escape sequences."""
-    return _ESCAPES.sub(b"", output)
+    return _ESCAPES.sub(b"", output) if ESCAPE in output else output
+
+
+def moves_up(output: bytes) -> bool:
+    """Return whether output moves the cursor up. One byte is found much faster than three."""
+    return ESCAPE in output and CURSOR_UP in output
 
 
 def redraw_start(line: bytes) -> int:

@@ -94,7 +94,7 @@ class PeerReader:
         self, node: str, attempt: str, from_seq: int, limit: int, stream: int | None
     ) -> LogPage:
         """Return a page of an attempt's log at a node. Raises NotFound, NodeUnreachable."""
-        asked = ReadPeerLog(attempt, from_seq, limit, stream)
+        asked = ReadPeerLog(attempt, from_seq, limit, stream, takes_whole_records=True)
         answer: PeerLog = await self._ask(node, asked, "its log")
         return answer.page
 

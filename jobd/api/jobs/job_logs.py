@@ -9,10 +9,9 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Annotated, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, NamedTuple
 
 import msgspec
 from msgspec import Meta
@@ -31,7 +30,7 @@ from actors.core.supervisor.log_record import (
     STDOUT,
     SUPERVISOR,
     LogRecord,
-    line_count,
+    seq_behind,
 )
 from actors.core.text.terminal import without_escapes
 from actors.errors import InvalidInput, NodeUnreachable, NotFound
@@ -42,9 +41,10 @@ from jobd.api.history.callers import own_job
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.hidden_specs import shown_to
 from jobd.api.jobs.line_numbers import line_numbers
+from jobd.api.jobs.log_items import packed
 from jobd.api.jobs.log_losses import is_absent, since, with_deletion
 from jobd.api.jobs.log_notices import notices_after, notices_during
-from jobd.api.jobs.log_search import PAGE_LINES, first_lines, last_lines, line_filter
+from jobd.api.jobs.log_search import PAGE_LINES, LineFilter, first_lines, last_lines
 from jobd.api.routing.call import HEARTBEAT_S, Call, Item, Items, Reply, Stream
 from jobd.api.routing.declaration import Routes
 from jobd.api.routing.principal import Principal
@@ -57,10 +57,9 @@ if TYPE_CHECKING:
     from jobd.api.gateway.gateway import Gateway
 
 
-PACKED_BYTES: Final = 64 * 1024
 _NAMES: Final = {SUPERVISOR: "jobd", STDOUT: "stdout", STDERR: "stderr"}
 _PLACE: Final = re.compile(r"[0-9]{1,5}\.[0-9]{1,9}\.[0-9]{1,15}")
-_END: Final = "end"  # the id behind the last item
+END_ID: Final = "end"  # the id behind the last item
 _STREAMS: Final = {name: stream for stream, name in _NAMES.items()}
 
 _LAST_LINES: Final = 10  # JobD's own notes may follow those of the job
@@ -131,8 +130,14 @@ class Place(NamedTuple):
 )
 async def read_logs(call: Call[LogQuery, None]) -> Reply:
     """Return one page of an attempt's log."""
-    job_id, query = call.path("id"), call.query
-    view = await view_of(call.gateway, job_id)
+    view = await view_of(call.gateway, call.path("id"))
+    since_ms = moment_or_ago("since", call.query.since, call.clock())
+    return Reply(await page_of(call, view, call.query, since_ms))
+
+
+async def page_of(call: Call[Any, None], view: View, query: LogQuery, since_ms: int) -> LogPageView:
+    """Return a page of the log of the job in a call's path. Raises JobdError."""
+    job_id = call.path("id")
     job = job_with_task(view, job_id, query.task)
     progress = progress_of(view, job_id, query.task)  # None for a task that is not made yet
     begun = progress.n if progress is not None else 0
@@ -150,7 +155,7 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
         )
     node, stream = node_of_attempt(view, job_id, query.task, attempt), _number(query.stream)
     read = partial(call.gateway.reads.log, job_id, query.task, attempt, stream=None, node=node)
-    wanted, older = line_filter(query.q, stream), 0
+    wanted, older = LineFilter(query.q, stream), 0
     key = keys.attempt(job_id, query.task, attempt)
     if not attempt:
         page = LogPage([], 0, (progress or job).state in TERMINAL, [])
@@ -163,22 +168,23 @@ async def read_logs(call: Call[LogQuery, None]) -> Reply:
         page = await first_lines(read, wanted, query.from_, query.limit)
     else:
         page = await read(query.from_, query.limit, stream=stream)
-    since_ms = moment_or_ago("since", query.since, call.clock())
     shown = since(page, since_ms)
-    lines = [_line(query.task, attempt, record) for record in _packed(shown.records)]
+    lines = [_line(query.task, attempt, record) for record in packed(shown.records)]
     if query.numbered and lines:
         asked = ReadMetrics(key, with_curves=False, with_line_marks=True)
         marks = (await _summary(call.gateway, asked, node)).line_marks
         are_adjacent = backwards and not (query.q or query.stream)
         numbers = await line_numbers(
-            read, marks, page.records, are_adjacent=are_adjacent, from_start=not older
+            read, marks, page.lines(), are_adjacent=are_adjacent, from_start=not older
         )
         lines = [msgspec.structs.replace(line, number=numbers[line.seq]) for line in lines]
     kept_from_ms = call.clock() - policy_of(call.gateway.view).logs_ms
     is_old = _ended_ms(progress or job, attempt) < kept_from_ms
     expired = attempt > 0 and is_absent(page) and is_old
     gaps = [] if expired else with_deletion(shown, progress or job, attempt, since_ms).gaps
-    return Reply(LogPageView(lines, page.next_seq, page.end, gaps, attempt, older or None, expired))
+    return LogPageView(
+        lines, page.next_seq, page.end, gaps, attempt, older or None, expired, query.task
+    )
 
 
 async def last_text(gateway: Gateway, job_id: str) -> str:
@@ -189,7 +195,7 @@ async def last_text(gateway: Gateway, job_id: str) -> str:
     node = node_of_attempt(view, job_id, 0, progress.n)
     read = partial(gateway.reads.log, job_id, 0, progress.n, stream=None, node=node)
     recent = partial(_recent, gateway, keys.attempt(job_id, 0, progress.n), node)
-    page, _ = await last_lines(read, line_filter("", None), None, _LAST_LINES, recent)
+    page, _ = await last_lines(read, LineFilter(), None, _LAST_LINES, recent)
     own = b"".join(each.data for each in page.records if _NAMES[each.stream] != "jobd")
     text = without_escapes(own).decode(errors="replace").strip()
     return text.rpartition("\n")[2][-_LAST_CHARS:].strip()
@@ -230,7 +236,7 @@ async def stream_logs(call: Call[StreamQuery, None]) -> Stream | Reply:
     `unreachable` event with `skipped`.
     """
     job_id, query = call.path("id"), call.query
-    if call.last_event_id == _END:
+    if call.last_event_id == END_ID:
         return Reply(status=204)
     view = await view_of(call.gateway, job_id)
     job = job_with_task(view, job_id, query.task or 0)
@@ -366,8 +372,8 @@ class LogTail:
             Item("gap", {"task": task, "attempt": attempt, "from": low, "to": high})
             for low, high in page.gaps
         ]
-        for record in _packed(page.records):
-            behind = Place(task, attempt, record.seq + line_count(record.data))
+        for record in packed(page.records):
+            behind = Place(task, attempt, seq_behind(record))
             items.append(Item("log", _line(task, attempt, record), str(behind)))
         return items
 
@@ -377,35 +383,11 @@ class LogTail:
         return entry is None or entry.record.state in TERMINAL
 
 
-def _packed(records: list[LogRecord]) -> Iterator[LogRecord]:
-    """Join lines that were read in one go: a record for each line would cost ten times as much."""
-    packed: LogRecord | None = None
-    parts: list[bytes] = []
-    behind = size = 0
-    for record in records:
-        joins = (
-            packed is not None
-            and record.seq == behind
-            and record[1:4] == packed[1:4]  # time, stream, flags
-            and not record.flags
-            and size + len(record.data) <= PACKED_BYTES
-        )
-        if not joins:
-            if packed is not None:
-                yield packed._replace(data=b"".join(parts))
-            packed, parts, size = record, [], 0
-        parts.append(record.data)
-        size += len(record.data)
-        behind = record.seq + line_count(record.data)
-    if packed is not None:
-        yield packed._replace(data=b"".join(parts))
-
-
 def _end(view: View, job_id: str, reader: Principal) -> Item:
     entry = view.get(keys.job(job_id))
     if entry is None:
-        return Item("end", {"id": job_id, "state": "deleted"}, _END)
-    return Item("end", shown_to(reader, job_view(view, job_id, entry, reads_tasks=True)), _END)
+        return Item("end", {"id": job_id, "state": "deleted"}, END_ID)
+    return Item("end", shown_to(reader, job_view(view, job_id, entry, reads_tasks=True)), END_ID)
 
 
 def _number(stream: str | None) -> int | None:

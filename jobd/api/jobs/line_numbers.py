@@ -59,5 +59,5 @@ class _RowCounter:
     async def _has_piece_below(self, seq: int) -> bool:
         if not self._ahead and self._seq < seq and self._pages_left:
             self._pages_left -= 1
-            self._ahead = (await self._read(self._seq, PAGE_LINES)).records[::-1]
+            self._ahead = (await self._read(self._seq, PAGE_LINES)).lines()[::-1]
         return bool(self._ahead) and self._ahead[-1].seq < seq

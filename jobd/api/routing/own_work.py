@@ -54,7 +54,7 @@ async def _own_class(call: Call[Any, Any]) -> str:
 
 _OF_A_JOB: Final = (
     *("get_job", "cancel_job", "list_attempts", "get_output", "get_outcome", "get_job_metrics"),
-    *("read_logs", "stream_logs", "record_call", "list_calls"),
+    *("read_logs", "stream_logs", "stream_log_pages", "record_call", "list_calls"),
     *("list_artifacts", "get_artifact", "list_results", "list_job_files", "get_job_file"),
     *("get_job_archive", "read_job_chunks"),
 )

@@ -50,3 +50,4 @@ class LogPageView(msgspec.Struct, frozen=True):
     attempt: int = 0
     next_before: int | None = None
     expired: bool = False
+    task: int = 0

@@ -29,7 +29,7 @@ from jobd.cli.base.output import (
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, Target
 from jobd.cli.base.stdio import outlive_output
-from jobd.cli.jobs.job_details import logs_among
+from jobd.cli.jobs.several_logs import print_logs
 from jobd.cli.jobs.starting import stay_with_job
 from jobd.client.endpoints import Ops
 
@@ -213,13 +213,13 @@ def logs(session: Session, name: str, *, follow: bool, since: str | None, tail: 
     """
     app, _, function = name.partition("/")
     status = session.client.call(Ops.get_app_status(app, function=function or None))
-    print_log = partial(logs_among, session, follow=follow, since=since, tail=tail)
+    print_log = partial(print_logs, session, follow=follow, since=since, tail=tail)
     failed = {e["name"]: e["last_failed"] for e in status["functions"] if e["last_failed"]}
     for called, call in failed.items():
-        print_log(call["id"], f"the last failed call of {called}")
+        print_log({call["id"]: f"the last failed call of {called}"})
         note(f"jobctl: the call {call['sentence']}")  # a call that never started has no log
     if not failed:
-        print_log(_newest(session, app, function), "the newest call")
+        print_log({_newest(session, app, function): "the newest call"})
 
 
 def _newest(session: Session, app: str, function: str) -> str:

@@ -6,7 +6,6 @@ jobctl waits for it and resumes after the last record that it received.
 
 from __future__ import annotations
 
-import base64
 import math
 import sys
 import time
@@ -14,8 +13,7 @@ from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from typing import Any, BinaryIO, Final
 
-from actors.errors import JobdError
-from actors.limits import LOG_TAIL_LINES
+from jobd.api.base.log_cursor import data_of
 from jobd.cli.base import failure
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
@@ -25,12 +23,12 @@ from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
 from jobd.cli.jobs.log_copy import LogCopy
 from jobd.client.endpoints import Ops
+from jobd.client.log_reader import Page, read_log
 from jobd.client.lost_data import expired_log
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
 from jobd.client.work_notices import shown_notices
 
-PAGE_LINES: Final = 500  # the most that a node gives at once
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 _line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
@@ -58,7 +56,9 @@ def follow_log(
     after = ""
     if tail:
         task = task or 0
-        page = _print_tail(client, copy, tail, task, attempt=attempt or None, since=since)
+        tail_query = {"attempt": attempt or None, "since": since, "tail": tail}
+        for page in written_pages(client, job_id, range(task, task + 1), **tail_query):
+            copy.page(page, is_tail=True)
         after = f"{task}.{page['attempt']}.{page['next_from']}" if page["attempt"] else ""
     with telling_why(client, job_id, on_running) as line:
         if tail and page["items"]:
@@ -79,52 +79,9 @@ def follow_log(
                     break
 
 
-def print_log(
-    client: Client,
-    job: dict[str, Any],
-    task: int,
-    *,
-    attempt: int | None,
-    since: str | None,
-    tail: int,
-    copy: LogCopy,
-) -> bool:
-    """Copy an attempt's log (None: the last) as far as it is written; return whether it expired.
-
-    `tail` is how many of the last lines, 0 all. Of a job that has ended, a stream brings what is
-    behind the first page: that is several times as fast.
-    """
-    if tail:
-        page = _print_tail(client, copy, tail, task, attempt=attempt, since=since)
-        return bool(page.get("expired"))
-    start = 0
-    query = {"task": task, "attempt": attempt, "since": since, "limit": PAGE_LINES}
-    while True:
-        page = client.call(Ops.read_logs(job["id"], **query, **{"from": start}))
-        copy.page(page, task)
-        if page["end"] or page["next_from"] <= start:
-            return bool(page.get("expired"))
-        start = page["next_from"]
-        if page["items"] and job["state"] in ENDED:
-            break
-    attempt = page["items"][0]["attempt"]
-    rest = client.stream(Ops.stream_logs(job["id"], task=task), f"{task}.{attempt}.{start}")
-    for event, _, data in rest:
-        if event == "end" or data["attempt"] != attempt:
-            break
-        if event == "unreachable":
-            raise Failure(data["message"])
-        copy.event(event, data)
-    return False
-
-
-def has_expired(client: Client, job_id: str, task: int, attempt: int | None) -> bool:
-    """Ask whether an attempt's log has expired, which its stream doesn't say."""
-    try:
-        page = client.call(Ops.read_logs(job_id, task=task, attempt=attempt, limit=1))
-    except JobdError:  # the stream reports an unreachable node, and continues with other attempts
-        return False
-    return bool(page.get("expired"))
+def written_pages(client: Client, job_id: str, tasks: range, **query: Any) -> Iterator[Page]:
+    """Yield the pages of some tasks' logs so far. `query` is that of `read_log`."""
+    return client.items(read_log(job_id, tasks, lambda page: [page], **query))
 
 
 def warn_about_job(job: dict[str, Any], shown_codes: Container[str] = ()) -> None:
@@ -139,33 +96,10 @@ def note_expired(job_id: str) -> None:
     warn(expired_log(shown_id(job_id), "`jobctl cluster retention --logs AGE`"))
 
 
-def _print_tail(
-    client: Client, copy: LogCopy, count: int, task: int, **query: Any
-) -> dict[str, Any]:
-    """Print the last lines as a terminal would show them, and return the newest page."""
-    pages: list[dict[str, Any]] = []
-    while count > 0:
-        page = client.call(
-            Ops.read_logs(copy.job_id, task=task, **query, tail=min(count, LOG_TAIL_LINES))
-        )
-        pages.append(page)
-        count -= sum(_data_of(record).count(b"\n") or 1 for record in page["items"])
-        if not page["next_before"]:
-            break
-        query |= {"attempt": page["attempt"], "before": page["next_before"]}
-    for page in reversed(pages):
-        copy.page(page, task, is_tail=True)
-    return pages[0]
-
-
-def _data_of(record: dict[str, Any]) -> bytes:
-    return base64.b64decode(record["base64"]) if "base64" in record else record["text"].encode()
-
-
 def write_record(record: dict[str, Any]) -> None:
     """Write a record of the API to where the job wrote it."""
     stdout = record["stream"] == "stdout"
-    data = _data_of(record)
+    data = data_of(record)
     _write(sys.stdout.buffer if stdout else sys.stderr.buffer, data)
     if data:
         _line_is_open[stdout] = not data.endswith(b"\n")

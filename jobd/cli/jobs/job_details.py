@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from typing import Any, Final
 
 import click
@@ -25,17 +26,16 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.cli.event import print_events, tail_events
 from jobd.cli.jobs.follow import (
     follow_log,
-    has_expired,
     note_expired,
-    print_log,
     warn_about_job,
-    whole_lines,
+    written_pages,
 )
 from jobd.cli.jobs.job_ending import Stay, end_job
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.log_copy import LogCopy
 from jobd.cli.jobs.log_warnings import LogWarnings
 from jobd.client.endpoints import Ops
+from jobd.client.log_reader import Page, has_expired
 from jobd.client.operation import Operation, body_of
 
 _SHOWN_BYTES: Final = 4_000
@@ -86,35 +86,23 @@ def logs(
     The job's stdout goes to stdout and its stderr to stderr. For a job with several tasks, the logs
     are printed one task after another, and --tail applies to each task.
     """
-    job, warnings = session.client.call(Ops.get_job(job_id)), LogWarnings()
-    copy = LogCopy(job_id, warnings.copy)
-    if job["reason"] == "cached":
-        note(f"jobctl: job {shown_id(job_id)} has no log, because it {job['detail']}")
+    job = session.client.call(Ops.get_job(job_id))
     if not follow:
-        if attempt is None and job["tasks"] == 1 and (last := job["attempt"]) > 1:
-            note(f"jobctl: this is attempt {last}; add `--attempt {last - 1}` for the one before")
-        expired = [
-            print_log(
-                session.client,
-                job,
-                one,
-                attempt=attempt,
-                since=since,
-                tail=tail or 0,
-                copy=copy,
-            )
-            for one in (range(job["tasks"]) if task is None else [task])
-        ]
-        if any(expired):
-            note_expired(job_id)
-        warn_about_job(job, warnings.codes)
+        tasks = range(job["tasks"]) if task is None else range(task, task + 1)
+        pages = written_pages(
+            session.client, job_id, tasks, attempt=attempt, since=since, tail=tail
+        )
+        warn_about_job(job, print_pages(job, pages, attempt=attempt, is_tail=bool(tail)))
         return
+    _note_if_cached(job)
+    warnings = LogWarnings()
+    copy = LogCopy(job_id, warnings.copy)
     if tail and task is None and job["tasks"] > 1:
         raise Failure(
             "-f with --tail can follow only one task: choose it with --task", exit_code=USAGE
         )
     with staying_with(job_id):
-        if job["finished_at"] and has_expired(session.client, job_id, task or 0, attempt or None):
+        if job["finished_at"] and session.client.run(has_expired(job_id, task or 0, attempt)):
             note_expired(job_id)
         ended = follow_log(
             session.client,
@@ -125,19 +113,37 @@ def logs(
             tail=tail or 0,
             on_notice=warnings.tell,
         )
+    end_following(session.client, ended, warnings.codes)
+
+
+def print_pages(
+    job: dict[str, Any], pages: Iterable[Page], *, attempt: int | None, is_tail: bool
+) -> set[str]:
+    """Print the pages of a job's logs. Return the codes of the warnings that they have shown."""
+    _note_if_cached(job)
+    if attempt is None and job["tasks"] == 1 and (last := job["attempt"]) > 1:
+        note(f"jobctl: this is attempt {last}; add `--attempt {last - 1}` for the one before")
+    warnings, is_expired = LogWarnings(), False
+    copy = LogCopy(job["id"], warnings.copy)
+    for page in pages:
+        copy.page(page, is_tail=is_tail)
+        is_expired |= page["expired"]
+    if is_expired:
+        note_expired(job["id"])
+    return warnings.codes
+
+
+def end_following(client: Client, ended: dict[str, Any], shown_codes: set[str]) -> None:
+    """Tell a terminal how a job has ended. A program gets only the job's further warnings."""
     if is_watched():
-        end_job(session.client, ended, Stay(has_shown_log=True, shown_codes=warnings.codes))
+        end_job(client, ended, Stay(has_shown_log=True, shown_codes=shown_codes))
     else:
-        warn_about_job(ended, warnings.codes)
+        warn_about_job(ended, shown_codes)
 
 
-def logs_among(
-    session: Session, job_id: str, title: str, *, follow: bool, since: str | None, tail: int | None
-) -> None:
-    """Print the log of one of several jobs, under a title on stderr."""
-    note(f"==> {title} (job/{shown_id(job_id)}) <==")
-    with whole_lines():
-        logs(session, job_id, follow=follow, attempt=None, task=None, since=since, tail=tail)
+def _note_if_cached(job: dict[str, Any]) -> None:
+    if job["reason"] == "cached":
+        note(f"jobctl: job {shown_id(job['id'])} has no log, because it {job['detail']}")
 
 
 @click.command()

@@ -19,12 +19,12 @@ class LogCopy:
         self._lost: dict[int, int] = {}  # by task, the last attempt that lacks lines
         self._newest: dict[int, int] = {}  # by task, the last attempt that has written
 
-    def page(self, page: dict[str, Any], task: int, *, is_tail: bool = False) -> None:
+    def page(self, page: dict[str, Any], *, is_tail: bool = False) -> None:
         """Copy a page. Between its last lines, a gap without a marker lacks only redraws."""
         for record in page["items"]:
             self._record(record)
         if page["gaps"] and not (is_tail and page["items"]):
-            self._lose(task, page["attempt"])
+            self._lose(page["task"], page["attempt"])
 
     def event(self, name: str, data: dict[str, Any]) -> None:
         """Copy an event of the log's stream."""

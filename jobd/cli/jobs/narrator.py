@@ -16,9 +16,10 @@ from jobd.cli.base.output import warn
 from jobd.cli.base.progress import lines_of
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.status_line import StatusLine
-from jobd.cli.jobs.follow import PAGE_LINES, end_open_line, write_record
+from jobd.cli.jobs.follow import end_open_line, write_record
 from jobd.cli.jobs.log_warnings import LogWarnings, warning_in
 from jobd.client.endpoints import Ops
+from jobd.client.log_reader import PAGE_LINES
 from jobd.client.retry import without_waiting
 
 _HELD_RECORDS: Final = 30

@@ -23,7 +23,7 @@ from actors.model import keys
 from actors.model.health import HealthFinding
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.history.past_jobs import view_of
-from jobd.api.jobs.log_search import last_lines, line_filter
+from jobd.api.jobs.log_search import LineFilter, last_lines
 from jobd.api.view_builders.jobs import node_of_attempt, progress_of
 from jobd.config import Config
 
@@ -117,7 +117,7 @@ class AlertSender:
                 attempt = (of.job, of.task, progress.n)
                 node = node_of_attempt(view, *attempt)
                 read = partial(self._gateway.reads.log, *attempt, stream=None, node=node)
-                page, _ = await last_lines(read, line_filter("", None), None, count)
+                page, _ = await last_lines(read, LineFilter(), None, count)
             if not page.records:
                 return []
             spec = view.get(keys.spec(of.job))

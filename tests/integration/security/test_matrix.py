@@ -126,6 +126,7 @@ SCOPE_OF: Final = {
         "stream_changes",
         "stream_broadcast",
         "stream_events",
+        "stream_log_pages",
         "stream_logs",
         *("summarize_jobs", "get_job_overview"),
         "tail_topic",

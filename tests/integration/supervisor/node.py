@@ -164,7 +164,7 @@ def records_of(data: Path, name: str = "j", stream: int | None = None) -> list[L
             page = logs.read(attempt(name), seq, limit=100_000, stream=stream)
             assert page.gaps == []
             assert page.end or page.next_seq > seq
-            records += page.records
+            records += page.lines()
             seq, end = page.next_seq, page.end
     finally:
         logs.close()

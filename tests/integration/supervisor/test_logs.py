@@ -97,8 +97,8 @@ def test_beyond_the_bound_is_dropped_visibly(tmp_path: Path) -> None:
         logs = JobLogs(tmp_path)
         for _ in range(2):  # in the spool, then in the archive
             page = logs.read(attempt("j"), limit=100_000)
-            (at,) = [i for i, r in enumerate(page.records) if r.stream == SUPERVISOR]
-            marker, before, after = page.records[at], page.records[:at], page.records[at + 1 :]
+            (at,) = [i for i, r in enumerate(page.lines()) if r.stream == SUPERVISOR]
+            marker, before, after = page.lines()[at], page.lines()[:at], page.lines()[at + 1 :]
             assert marker.flags == TRUNCATED
             assert marker.data.startswith(b"[jobd] %d bytes are missing" % end.log_dropped_bytes)
             assert [r.data for r in before] == [b"%d\n" % (i + 1) for i in range(len(before))]
@@ -123,17 +123,17 @@ def test_a_log_can_be_followed(tmp_path: Path) -> None:
         await node.start(shell(f"echo one; printf prompt; {waits}; echo"))
         await node.wrote("j")
         page = logs.read(attempt("j"))
-        assert [r.data for r in page.records] == [b"one\n"]
+        assert [r.data for r in page.lines()] == [b"one\n"]
         assert (page.next_seq, page.end) == (1, False)
         await node.until(
             lambda: any(isinstance(f, Output) and f.next_seq == 2 for f in node.frames)
         )
         page = logs.read(attempt("j"), from_seq=1)
-        assert [(r.data, r.flags) for r in page.records] == [(b"prompt", PARTIAL)]
+        assert [(r.data, r.flags) for r in page.lines()] == [(b"prompt", PARTIAL)]
         go_on.touch()
         end = await node.ended()
         page = logs.read(attempt("j"), from_seq=2)
-        assert [r.data for r in page.records] == [b"\n"]
+        assert [r.data for r in page.lines()] == [b"\n"]
         assert (page.next_seq, page.end) == (end.log_seq, True)
         logs.close()
 
@@ -158,7 +158,7 @@ def test_a_log_outlives_its_spool(tmp_path: Path) -> None:
         for name in ("small", "large"):
             before = logs.read(attempt(name))
             last = logs.read(attempt(name), from_seq=-1)
-            assert last.records == before.records[-1:]
+            assert last.lines() == before.lines()[-1:]
             logs.archive(attempt(name), 0)
             node.client.send(Ack(attempt(name)))
             assert attempt(name) not in await node.held()

@@ -46,6 +46,7 @@ OPEN = {
     "get_job_metrics": "job",
     "read_logs": "job",
     "stream_logs": "job",
+    "stream_log_pages": "job",
     "get_output": "job",
     "list_artifacts": "job",
     "get_artifact": "job",

@@ -155,7 +155,7 @@ def test_the_log_of_a_running_attempt_is_readable_and_sent_only_once(worker, vot
         worker.outbox.add(Original(ATTEMPT, ENDED_MS + lines, RUNNING_LOG))
         worker.progress = {}
         sent.append(sum(worker.send(voter)))
-        assert sum(len(page.records) for page in voter.log(ATTEMPT)) == lines
+        assert sum(len(page.lines()) for page in voter.log(ATTEMPT)) == lines
     assert sent[1] < sent[0] / 4
     chunks.close()
     worker.logs.archive(ATTEMPT, ENDED_MS)

@@ -392,11 +392,12 @@ def test_following_the_logs_of_a_run_includes_the_steps_that_start_later(
     put(served, b"name: demo\ndefaults: {type: command, cmd: a}\njobs: {z: {}, a: {needs: [z]}}")
     run, shown = trigger(served), []
 
-    def show(_, job_id, path, *, follow, **options):
-        shown.append((path, follow))
-        end(served, run, path.removeprefix("demo/"))
+    def show(_, paths, *, follow, **options):
+        for path in paths.values():
+            shown.append((path, follow))
+            end(served, run, path.removeprefix("demo/"))
 
-    monkeypatch.setattr("jobd.cli.pipelines.run_logs.logs_among", show)
+    monkeypatch.setattr("jobd.cli.pipelines.run_logs.print_logs", show)
     jobctl("logs", "-f", f"run/{run}", code=0)
     assert shown == [("demo/z", True), ("demo/a", True)]
 

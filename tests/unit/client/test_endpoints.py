@@ -39,7 +39,8 @@ ONLY_IN_LIBRARY = {
     "shared transfers": "add_chunks put_file_set get_listing_chunk open_job_folder "
     "put_dataset put_file_times read_dataset_chunks read_folder_chunks read_job_chunks",
     "for the Python in which jobctl deploys": "deploy_app put_app",
-    "shared with jobctl": "compare_workspace get_deploy put_workspace roll_back_app",
+    "shared with jobctl": "compare_workspace get_deploy put_workspace roll_back_app "
+    "stream_log_pages",
     "`apply` covers them": "put_pipeline put_schedule put_trigger",
     "binary records": "fetch_batches produce_batch",
     "made for the UI": "get_map summarize_jobs",

@@ -41,7 +41,7 @@ from tests.support.waiting import eventually
 
 JOB = make_id(1_700_000_000_000, 1)
 ATTEMPT = keys.attempt(JOB, 0, 1)
-PAGE = LogPage([LogRecord(0, 5, STDOUT, 0, b"x" * 100)], 1, True, [])
+PAGE = LogPage([LogRecord(0, 5, STDOUT, 0, b"a\nb\n")], 2, True, [])
 
 
 def event(revision: int, size: int = 1) -> Event:
@@ -164,6 +164,14 @@ def test_a_log_is_read_where_it_is() -> None:
         with pytest.raises(NodeUnreachable, match=r"n3, .* from here\n") as caught:
             await reader.read_log("n3", ATTEMPT, 0, 10, None)
         assert caught.value.node == "n3"
+
+    run(scenario)
+
+
+def test_a_node_of_the_previous_release_gets_single_lines() -> None:
+    async def scenario(host: LoopHost, reader: PeerReader) -> None:
+        answer = await reader._ask("n2", ReadPeerLog(ATTEMPT, 0, 10), "its log")
+        assert [(line.seq, line.data) for line in answer.page.records] == [(0, b"a\n"), (1, b"b\n")]
 
     run(scenario)
 

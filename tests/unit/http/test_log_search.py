@@ -16,6 +16,7 @@ from actors.core.metrics.summary import LogSummary
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from jobd.api.jobs import log_search
 from jobd.api.jobs.line_numbers import line_numbers
+from jobd.api.jobs.log_search import LineFilter
 from jobd.api.jobs.shown_lines import ShownLines
 from tests.support.properties import given
 from tests.unit.http.facade import Facade
@@ -56,7 +57,7 @@ def test_tail_before_and_search(served: Facade) -> None:
     ],
 )
 def test_a_search_ignores_escape_sequences(line, text, is_found):
-    assert log_search.line_filter(text, None)(LogRecord(0, 0, STDOUT, 0, line)) == is_found
+    assert LineFilter(text).accepts(LogRecord(0, 0, STDOUT, 0, line)) == is_found
 
 
 LINES = st.tuples(st.sampled_from([0, 0, 0, 1, 10**9]), st.sampled_from([b"a\n", b"b\n", b"a" * 9]))
@@ -71,7 +72,7 @@ def test_pages_give_each_match_and_gap_once(
     for dropped, data in lines:
         logs.records["x"].append(LogRecord(logs.next_seq("x") + dropped, 0, STDOUT, 0, data))
     logs.archive("x", 0)
-    whole, wanted = logs.read("x"), log_search.line_filter(text, None)
+    whole, wanted = logs.read("x"), LineFilter(text)
 
     async def read(seq: int, limit: int) -> LogPage:
         return logs.read("x", seq, limit)
@@ -124,7 +125,7 @@ def tail_of(pieces, count, before=None):
     async def recent():
         return summary.recent
 
-    page, older = asyncio.run(log_search.last_lines(read, bool, before, count, recent))
+    page, older = asyncio.run(log_search.last_lines(read, LineFilter(), before, count, recent))
     return [line.data for line in page.records], older
 
 
@@ -192,7 +193,7 @@ def test_a_tail_reads_only_the_end_of_a_log_with_large_pieces(count, most_reads)
         page = records[seq:][: min(limit, 10)]
         return LogPage(page, page[-1].seq + 1, False, [])
 
-    page, older = asyncio.run(log_search.last_lines(read, bool, None, count))
+    page, older = asyncio.run(log_search.last_lines(read, LineFilter(), None, count))
     assert [each for each in page.records if each.stream == STDOUT] == records[older | 1 :: 2]
     assert len(page.records) >= 6 and len(reads) <= most_reads
 

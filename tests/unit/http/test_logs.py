@@ -39,6 +39,7 @@ def test_page_of_the_last_attempt(served: Facade) -> None:
         "attempt": 0,
         "next_before": None,
         "expired": False,
+        "task": 0,
     }
     served.do(served.node.run, job_id, out=b"a\nb\n", err=b"oh\n")
     page = served.api("GET", f"/jobs/{job_id}/logs").json

@@ -38,11 +38,11 @@ def test_a_reader_goes_on_while_the_middle_of_a_log_goes(
     write()
     logs = JobLogs(tmp_path)
     page = logs.read(key("j"))
-    assert page.records[0].seq == 0
-    assert b"are missing here" in page.records[-1].data
+    assert page.lines()[0].seq == 0
+    assert b"are missing here" in page.lines()[-1].data
     monkeypatch.undo()
     behind = logs.read(key("j"), from_seq=page.next_seq)
-    assert behind.gaps == [(page.next_seq, behind.records[0].seq)]
+    assert behind.gaps == [(page.next_seq, behind.lines()[0].seq)]
     logs.close()
     writer.close(0)
 
@@ -54,7 +54,7 @@ def test_a_log_stays_readable_if_the_disk_fills_while_it_is_archived(tmp_path: P
     with pytest.raises(ReadOnly):
         logs.archive(key("j"), 0)
     assert text_of(logs, "j") == b"No space left on device\n"
-    assert len(logs.read(key("j"), from_seq=-1).records) == 1
+    assert len(logs.read(key("j"), from_seq=-1).lines()) == 1
     (moved / "header").unlink()
     logs.archive(key("j"), 0)
     assert text_of(logs, "j") == b"No space left on device\n"
@@ -74,7 +74,7 @@ def test_a_successor_goes_on_with_a_log_within_the_same_bound(tmp_path: Path, be
             writer.feed(STDOUT, line, 0)
         writer.close(0)
     logs = JobLogs(tmp_path)
-    records = [record for record in logs.read(key("j")).records if record.stream == STDOUT]
+    records = [record for record in logs.read(key("j")).lines() if record.stream == STDOUT]
     kept = b"".join(record.data for record in records)
     logs.close()
     assert 5_000 < len(kept) <= 8_000
@@ -292,11 +292,11 @@ def test_a_full_log_drops_redraws_before_lines(tmp_path, epochs, keeps_all, draw
     writer.close(0)
     page = logs.read(key("j"))
     logs.close()
-    text = b"".join(record.data for record in page.records if record.stream == STDOUT)
+    text = b"".join(record.data for record in page.lines() if record.stream == STDOUT)
     assert len(text) <= 16_000
     ends = (drawing % 99 + b"\n\n\nepoch %d\n" % epoch for epoch in range(epochs))
     assert all(end in text for end in ends) == keeps_all
-    assert len(page.records) + sum(end - start for start, end in page.gaps) == page.next_seq
+    assert len(page.lines()) + sum(end - start for start, end in page.gaps) == page.next_seq
 
 
 def test_a_full_log_keeps_its_lines_when_a_bar_is_redrawn_without_pause(tmp_path):
@@ -309,7 +309,7 @@ def test_a_full_log_keeps_its_lines_when_a_bar_is_redrawn_without_pause(tmp_path
     writer.close(0)
     page = logs.read(key("j"))
     logs.close()
-    assert [record.data for record in page.records].count(b"epoch\n") == 10
+    assert [record.data for record in page.lines()].count(b"epoch\n") == 10
     assert page.gaps
 
 
@@ -329,6 +329,6 @@ def test_an_end_that_a_full_disk_has_lost_is_marked(tmp_path: Path, has_room_aga
         blocked.rmdir()
     logs.archive(key("j"), 0, writer.chunks.next_seq)
     page = logs.read(key("j"), stream=STDOUT)
-    assert ([each.data for each in page.records], page.gaps) == ([b"kept\n"], [(1, 2)])
+    assert ([each.data for each in page.lines()], page.gaps) == ([b"kept\n"], [(1, 2)])
     assert page.next_seq == 2
     logs.close()

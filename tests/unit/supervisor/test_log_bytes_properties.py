@@ -73,22 +73,22 @@ def test_streams_come_back_as_written(
         assert whole.gaps == []
         assert whole.end
         assert whole.next_seq == writer.chunks.next_seq
-        assert [r.seq for r in whole.records] == list(range(writer.chunks.next_seq))
+        assert [r.seq for r in whole.lines()] == list(range(writer.chunks.next_seq))
         for stream in (STDOUT, STDERR):
             written = b"".join(piece for to, piece in pieces if to == stream)
-            assert b"".join(r.data for r in whole.records if r.stream == stream) == written
-            assert read(Path(name), stream=stream).records == [
-                r for r in whole.records if r.stream == stream
+            assert b"".join(r.data for r in whole.lines() if r.stream == stream) == written
+            assert read(Path(name), stream=stream).lines() == [
+                r for r in whole.lines() if r.stream == stream
             ]
-        for record in whole.records:
+        for record in whole.lines():
             assert len(record.data) <= 64
             assert record.data.count(b"\n") == (0 if record.flags & PARTIAL else 1)
         paged: list[LogRecord] = []
         seq, end = 0, False
         while not end:
             page = read(Path(name), from_seq=seq, limit=step)
-            paged, seq, end = paged + page.records, page.next_seq, page.end
-        assert paged == whole.records
+            paged, seq, end = paged + page.lines(), page.next_seq, page.end
+        assert paged == whole.lines()
 
 
 @examples(60)
@@ -100,13 +100,13 @@ def test_the_bound_holds_and_is_told(
         writer = write(Path(name), pieces, log_bytes=log_bytes)
         page = read(Path(name), limit=10_000)
         size = sum(len(piece) for _, piece in pieces)
-        kept = sum(len(r.data) for r in page.records if r.stream != SUPERVISOR)
+        kept = sum(len(r.data) for r in page.lines() if r.stream != SUPERVISOR)
         assert min(size, log_bytes // 2) <= kept <= log_bytes
         assert writer.chunks.dropped_bytes == size - kept
-        markers = [i for i, r in enumerate(page.records) if r.stream == SUPERVISOR]
+        markers = [i for i, r in enumerate(page.lines()) if r.stream == SUPERVISOR]
         assert len(markers) == (size > log_bytes)
         for stream in (STDOUT, STDERR) if markers else ():
-            before, after = page.records[: markers[0]], page.records[markers[0] + 1 :]
+            before, after = page.lines()[: markers[0]], page.lines()[markers[0] + 1 :]
             written = b"".join(piece for to, piece in pieces if to == stream)
             assert written.startswith(b"".join(r.data for r in before if r.stream == stream))
             assert written.endswith(b"".join(r.data for r in after if r.stream == stream))
@@ -139,7 +139,7 @@ def test_a_flipped_bit_is_a_gap_and_never_served(
         missing = {seq for start, stop in page.gaps for seq in range(start, stop)}
         assert missing
         assert page.next_seq == whole.next_seq
-        assert page.records == [r for r in whole.records if r.seq not in missing]
+        assert page.lines() == [r for r in whole.lines() if r.seq not in missing]
 
 
 @given(
@@ -155,6 +155,6 @@ def test_a_flipped_bit_is_a_gap_and_never_served(
 def test_a_record_is_its_bytes(record: LogRecord) -> None:
     encoded = encode_record(record)
     assert decode_record(b"x" + encoded, 1) == (record, 1 + len(encoded))
-    lines = list(lines_of(record._replace(seq=5)))
+    lines = list(lines_of([record._replace(seq=5)]))
     assert b"".join(line.data for line in lines) == record.data
     assert [line.seq for line in lines] == list(range(5, 5 + line_count(record.data)))
