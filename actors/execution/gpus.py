@@ -180,7 +180,9 @@ class Gpus(LoopActor):
         if not present:
             return ()
         stops, asked = self._local_stops(), (self._view, self._node, self.clock.now_ms())
-        until_ms, evicts = stops.pause_end_ms(*asked), stops.pause_evicts(*asked)
+        if not (until_ms := stops.pause_end_ms(*asked)):
+            return present
+        evicts = stops.pause_evicts(*asked)
         return tuple([paused(card, until_ms, evicts=evicts) for card in present])
 
     def load_of(self, attempt: str) -> GpuLoad:

@@ -71,4 +71,4 @@ class NodeRecord(msgspec.Struct, frozen=True, array_like=True):
     wanted_ms: int = 0  # the time of its last `jobd:node:wanted`
     settings: NodeSettings | None = None
     is_leaving: bool = False  # its drain is a part of its removal
-    pause_lets_finish: bool = False  # the pause of its GPUs only keeps new jobs off them
+    pause_lets_finish: bool = False  # the pause of its GPUs waits for jobs that can't restart

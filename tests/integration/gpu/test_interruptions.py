@@ -157,6 +157,18 @@ def test_a_terminal_names_the_jobs_that_a_pause_would_end_and_waits_for_them(pc)
     assert pc.node.call("GET", "/gpus")["items"][0]["paused_until"]
 
 
+@pytest.mark.thorough
+def test_the_node_itself_stops_the_jobs_that_come_back_once_the_wait_is_over(pc):
+    training = pc.submit("echo up; sleep 300", "--gpu-memory", "2GiB", "--resumable")
+    pc.await_start(training)
+    asking = pc.start("--gpu-memory", "2GiB")
+    node = pc.node.job(asking)["node"]
+    pc.node.call("POST", f"/nodes/{node}/gpus/pause", {"let_finish": True})
+    pc.go.touch()
+    assert pc.node.ended(asking)["state"] == "succeeded"
+    until(lambda: pc.node.job(training)["state"] == "pending")
+
+
 _AWAITING = """
 import os, time, jobd
 SHARE = {"gpu": {"memory": "2GiB"}}

@@ -30,7 +30,9 @@ from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import SHUTDOWN, ExitRecord
 from actors.errors import Conflict
 from actors.model import keys
+from actors.model.codec import encode
 from actors.model.end_cause import Interruption
+from actors.model.gpu import GpuGrant
 from actors.model.level import FLOOR
 from actors.model.spec import Poll, Trigger
 from tests.sim.jobs.workspace import ID
@@ -308,6 +310,24 @@ def _let_finish(given):
     given.commit(node_state.pause_gpus(given.state, NODE, **asked))
 
 
+def _hold_gpu(given, **spec):
+    return given.claim(given.accept(**spec), gpus=(GpuGrant("GPU-0", 1),))
+
+
+def test_a_pause_waits_only_for_the_jobs_that_it_would_end():
+    given = Given()
+    given.claim(given.accept())
+    _hold_gpu(given, idempotent=True)
+    elsewhere = _hold_gpu(given)
+    moved = replace(given.state.get(elsewhere).record, node="another")
+    given.commit(Txn((), ((elsewhere, encode(moved)),)))
+    at_stake = _hold_gpu(given)
+    _let_finish(given)
+    assert not LocalStops().pause_evicts(given.state, NODE, given.now)
+    given.finish(at_stake)
+    assert LocalStops().pause_evicts(given.state, NODE, given.now)
+
+
 def test_a_pause_lets_jobs_finish_only_once_every_node_knows_how():
     given = Given()
     given.set_level(FLOOR)
@@ -318,6 +338,7 @@ def test_a_pause_lets_jobs_finish_only_once_every_node_knows_how():
 
 def test_a_pause_without_a_quorum_ends_the_wait_for_the_jobs():
     given = Given()
+    _hold_gpu(given)
     _let_finish(given)
     asked = given.state, NODE, given.now
     assert not LocalStops().pause_evicts(*asked)

@@ -20,6 +20,7 @@ import msgspec
 from actors.core.cluster.gpu_pause import paused_until_ms
 from actors.core.cluster.node_state import pause_gpus
 from actors.core.job.stopping.cancel import cancel
+from actors.core.job.stopping.interrupted import may_start_again
 from actors.core.job.work import load
 from actors.core.store.txn import Txn, at, with_checks
 from actors.core.store.view import View
@@ -38,10 +39,22 @@ class LocalStops(msgspec.Struct, frozen=True):
         return max(local_ms, paused_until_ms(view, node, now_ms))
 
     def pause_evicts(self, view: View, node: str, now_ms: int) -> bool:
-        """Return whether a pause stops the running jobs, as a local pause always does."""
+        """Return whether a pause stops the running jobs now, as a local pause always does."""
         entry = view.get(keys.node(node))
-        lets_finish = entry is not None and entry.record.pause_lets_finish
-        return self.paused_until_ms > now_ms or not lets_finish
+        if self.paused_until_ms > now_ms or entry is None or not entry.record.pause_lets_finish:
+            return True
+        return not _has_job_at_stake(view, node)
+
+
+def _has_job_at_stake(view: View, node: str) -> bool:
+    """Return whether a job that allows no second start holds one of a node's GPUs."""
+    for key, entry in view.scan(keys.ATTEMPTS):
+        if entry.record.node != node or not entry.record.gpus:
+            continue
+        spec = view.get(keys.spec(keys.attempt_parts(key)[0]))
+        if spec is not None and not may_start_again(spec.record):
+            return True
+    return False
 
 
 def own_attempts(view: View, node: str, job_id: str) -> list[str]:
