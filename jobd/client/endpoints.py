@@ -317,7 +317,7 @@ class Ops:
     put_provider = Endpoint("PUT /sso/providers/{name}", "once")
     delete_provider = Endpoint("DELETE /sso/providers/{name}", "once")
     list_secrets = Endpoint("GET /secrets", "read")
-    put_secret = Endpoint("PUT /secrets/{name}", "once", _BYTES)
+    put_secret = Endpoint("PUT /secrets/{name}", "once", _BYTES, takes_s=15.0)
     delete_secret = Endpoint("DELETE /secrets/{name}", "once")
 
     run_query = Endpoint("POST /query", "safe")

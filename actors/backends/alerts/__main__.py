@@ -29,7 +29,12 @@ _LOCAL_SCHEMES: Final = re.compile(
 # Other services, such as Discord and Mattermost, may render Markdown even in plain text.
 _PLAIN_SCHEMES: Final = re.compile(r"(form|gotify|json|mailto|ntfy|pover|xml)s?:", re.IGNORECASE)
 _URL_PART: Final = re.compile(r"[^/:@?&=#,]{4,}")
-_NOT_A_URL: Final = "the secret is not a valid Apprise URL, such as ntfys://ntfy.example.org/jobs"
+_NOT_A_URL: Final = "the URL is not a valid Apprise URL, such as ntfys://ntfy.example.org/jobs"
+_NO_CHAT: Final = (
+    "the URL names no chat, and Telegram can suggest one only for a day after you have written to "
+    "your bot. Use tgram://BOT_TOKEN/CHAT_ID. To find the id, write to your bot, open "
+    "https://api.telegram.org/botBOT_TOKEN/getUpdates, and copy the `id` of `chat`"
+)
 
 
 def send(order: AppriseOrder) -> str:
@@ -61,6 +66,8 @@ def _notify(order: AppriseOrder) -> str:
     service: Any = apprise.Apprise.instantiate(order.url, asset=asset)
     if service is None:
         return _NOT_A_URL
+    if not order.messages:
+        return _NO_CHAT if getattr(service, "detect_owner", False) else ""
     if order.url.lower().startswith("mailto"):  # which has one timeout for everything
         service.socket_connect_timeout = service.socket_read_timeout
     recipients = Recipients(service, order.reached, lambda each: _report(AppriseReport(each)))

@@ -7,6 +7,7 @@ from typing import Final
 from actors.core.security.sealing import exposed_generations
 from actors.core.store.view import Entry
 from actors.core.text.valid_names import valid_name
+from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.secret import Secret
 from jobd.api.base.stamp import stamp
@@ -19,6 +20,12 @@ from jobd.api.views.access_views import SecretPage, SecretPut, SecretView
 BYTES: Final = "application/octet-stream"
 
 ROUTES: Final = Routes()
+
+
+class SecretQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """With `alert_url`, the value is refused if an alert could never send a message to it."""
+
+    alert_url: bool = False
 
 
 @ROUTES.add("GET", "/secrets", "admin", "List secrets", returns=SecretPage)
@@ -49,12 +56,14 @@ async def list_secrets(call: Call[ListQuery, None]) -> Reply:
     etag=True,
     conditional=True,
 )
-async def put_secret(call: Call[ChangeQuery, bytes]) -> Reply:
+async def put_secret(call: Call[SecretQuery, bytes]) -> Reply:
     """Create or update a secret. The request body is the secret's value.
 
     Supports `If-Match` and `If-None-Match: *`.
     """
     name = _name(call.path("name"))
+    if call.query.alert_url:
+        await _check_alert_url(call)
     revision = await call.gateway.secrets.put(
         name, call.body, if_match=call.if_match, if_none_match=call.if_none_match
     )
@@ -66,6 +75,11 @@ async def delete_secret(call: Call[ChangeQuery, None]) -> Reply:
     """Delete a secret. Supports `If-Match`."""
     name = _name(call.path("name"))
     return Reply(revision=await call.gateway.secrets.delete(name, if_match=call.if_match))
+
+
+async def _check_alert_url(call: Call[SecretQuery, bytes]) -> None:
+    if problem := await call.gateway.check_alert_url(call.body.decode(errors="replace")):
+        raise InvalidInput(problem, remedy="Nothing was saved. Correct the URL, and try again.")
 
 
 def _name(name: str) -> str:

@@ -35,7 +35,8 @@ ROUTES: Final = Routes()
 class GpuPauseBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """How long to pause the GPUs, such as `3h`. By default, the pause lasts until you resume.
 
-    With `let_finish`, the pause only keeps new jobs off the GPUs.
+    With `let_finish`, the pause keeps new jobs off the GPUs, but stops the running jobs only once
+    all of them allow a restart.
     """
 
     duration: Annotated[str, Meta(extra_json_schema={"pattern": DURATION_PATTERN})] | None = None

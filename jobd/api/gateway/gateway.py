@@ -155,6 +155,7 @@ class Gateway:
         self.usage_of = own.usage_of
         self.gpu_meter = own.gpu_meter
         self.resolve_refs = own.resolve_refs
+        self.check_alert_url = own.check_alert_url
         self.tunnels = own.tunnels
         self.status = own.status
         self.health = own.health

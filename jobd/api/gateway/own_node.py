@@ -101,6 +101,7 @@ class OwnNode(NamedTuple):
     measures the CPU time and memory of an attempt here, and blocks. `new_authority` creates a CA
     whose key this node and the owners of the given X25519 keys can unwrap. `pool_waits` gives the
     attempts that wait in a pool that this node holds, each with what it waits for.
+    `check_alert_url` says why no message could ever reach a URL, or gives "".
     """
 
     status: Callable[[], NodeStatus]
@@ -121,6 +122,7 @@ class OwnNode(NamedTuple):
     gpu_meter: Callable[[], GpuMeter]
     join_keys: Callable[[str], tuple[bytes, str]]
     check_module: ModuleCheck
+    check_alert_url: Callable[[str], Awaitable[str]]
     files: NodeFiles
     diagnostics: Diagnostics
     new_authority: Callable[[Iterable[bytes]], Awaitable[Authority]]

@@ -18,7 +18,7 @@ def shown_to(reader: Principal, job: _View) -> _View:
     if reader.scopes:
         return job
     if job.finished_at is None:  # its sentence may name a key of its spec, or another job
-        job = replace(job, sentence="on hold" if job.held else job.state)
+        job = replace(job, sentence="on hold" if job.held else job.state, gpu_wait=None)
     if isinstance(job, JobDetail):
         is_own = "app_call" in job.spec and job.run is None
         own = {key: job.spec[key] for key in _OF_CALLER if is_own and key in job.spec}

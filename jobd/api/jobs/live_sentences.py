@@ -28,6 +28,7 @@ async def with_live_sentences(gateway: Gateway, jobs: Sequence[_Job]) -> list[_J
         spec = gateway.view.get(keys.spec(job.id)) if job.sentence.endswith(NEEDS_GPU) else None
         if spec is None or not (cause := withheld_gpus(spec.record, rooms())):
             return job
-        return replace(job, sentence=f"{job.sentence.removesuffix(NEEDS_GPU)} while {cause}")
+        sentence = f"{job.sentence.removesuffix(NEEDS_GPU)} while {cause}"
+        return replace(job, sentence=sentence, gpu_wait=cause)
 
     return await with_pool_waits(gateway, [with_gpu_cause(job) for job in jobs])

@@ -111,9 +111,11 @@ def _in_pool(view: View, job: _Job, waits: list[PoolWait], is_complete: bool) ->
         sentence = job.sentence if is_stopping else f"waiting in pool {job.pool}: {own[0]}"
         return replace(job, pool_wait=own[0], sentence=sentence)
     has_started = is_complete and view.count(keys.attempts_of(job.id)) > len(own)
-    if has_started and job.sentence == handed_to(job.pool or ""):
-        return replace(job, sentence=f"running in pool {job.pool}")
-    return job
+    if not has_started:
+        return job
+    if job.sentence == handed_to(job.pool or ""):
+        job = replace(job, sentence=f"running in pool {job.pool}")
+    return replace(job, awaits_start=False)
 
 
 async def _waits(gateway: Gateway, report: PoolReport, job_id: str) -> list[PoolWait] | None:

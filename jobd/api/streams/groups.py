@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.spec.problems import Problems, TooManyProblemsError
+from actors.core.spec.quantity import DURATION_PATTERN, duration_ms, moment_ms
 from actors.core.spec.stream import START
 from actors.core.topic.groups import find_group
 from actors.core.topic.members import find_member
@@ -33,14 +34,20 @@ _GROUP: Final = _GROUPS + "/{group}"
 _MEMBER: Final = _GROUP + "/members/{member}"
 
 StartFrom = Annotated[Any, Meta(extra_json_schema=START.schema)]
+_RESET_SCHEMA: Final = {
+    "anyOf": [*START.schema["anyOf"], {"type": "string", "pattern": DURATION_PATTERN}]
+}
 
 ROUTES: Final = Routes()
 
 
 class GroupReset(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Where a group should continue: `earliest`, `latest`, a time, or offsets by partition."""
+    """Where a group should continue: `earliest`, `latest`, a time, or offsets by partition.
 
-    start_from: StartFrom
+    A duration such as `10m` means that long ago.
+    """
+
+    start_from: Annotated[Any, Meta(extra_json_schema=_RESET_SCHEMA)]
     dry_run: bool = False
 
 
@@ -129,7 +136,7 @@ async def put_group(call: Call[ChangeQuery, GroupReset]) -> Reply:
     The group's members and jobs continue from the new offsets automatically. An offset outside its
     partition is moved to the nearest end. With `dry_run`, nothing is changed.
     """
-    start, dry_run = _start(call.body.start_from), call.body.dry_run
+    start, dry_run = _place_of_reset(call.body.start_from, call.clock()), call.body.dry_run
     moved = await call.gateway.groups.reset(*_names(call), start, dry_run=dry_run)
     return Reply(group_moved(moved, dry_run=dry_run))
 
@@ -248,6 +255,19 @@ def _checked(text: str, pattern: re.Pattern[str], what: str) -> str:
     if not pattern.fullmatch(text):
         raise InvalidInput(f"{text[:140]!r} is not {what}: it must match {pattern.pattern}")
     return text
+
+
+def _place_of_reset(value: Any, now_ms: int) -> Start:
+    is_like_a_start = not isinstance(value, str) or value in ("earliest", "latest")
+    if is_like_a_start or moment_ms(value) is not None:
+        return _start(value)
+    if (ago_ms := duration_ms(value)) is None:
+        raise InvalidInput(
+            f"{value[:140]!r} is not a place in the topic",
+            remedy="Give earliest, latest, a time such as 2026-12-01T09:00:00Z, a duration such as "
+            "10m, or offsets by partition.",
+        )
+    return Start("time", time_ms=max(0, now_ms - ago_ms))
 
 
 def _start(value: Any) -> Start:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import json
-import re
 import sys
 from typing import Any, Final
 
 import click
 
-from actors.errors import JobdError, PreconditionFailed
+from actors.errors import InvalidInput, JobdError, PreconditionFailed
 from actors.model.ids import own_secret
 from jobd.api.base.failure import may_be_done
 from jobd.cli.base.client import Client
@@ -26,7 +25,6 @@ from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
-_WITHOUT_CHAT: Final = re.compile(r"tgram://[^/?]*/*(?!.*[?&]to=[^&])(\?.*)?", re.IGNORECASE)
 _COLUMNS: Final[tuple[Column, ...]] = (
     ("NAME", lambda item: item["name"]),
     ("PENDING", lambda item: str(item["pending"])),
@@ -55,7 +53,6 @@ def add_alert(session: Session, name: str, url: str) -> None:
     alert-NAME. Use `-` to read it from stdin, which keeps a password out of the process list.
     """
     url = (sys.stdin.read() if url == "-" else url).strip()
-    _check(url)
     client = session.client
     stored = client.find(Ops.get_hook(name))
     if stored is not None and not has_own_secret(stored):
@@ -64,7 +61,7 @@ def add_alert(session: Session, name: str, url: str) -> None:
     if stored is None:
         _create(client, name, url)
     else:
-        client.call(Ops.put_secret(own_secret(name), body=url.encode()))
+        _put_url(client, own_secret(name), url, is_new=False)
     say_changed(f"hook/{name}", "created" if stored is None else "updated")
     send_test(session, name)
 
@@ -72,7 +69,7 @@ def add_alert(session: Session, name: str, url: str) -> None:
 def _create(client: Client, name: str, url: str) -> None:
     secret = own_secret(name)
     try:
-        client.call(Ops.put_secret(secret, body=url.encode()).only_if(is_new=True))
+        _put_url(client, secret, url, is_new=True)
     except PreconditionFailed:
         raise Failure(
             f"the secret {secret}, in which this alert would store its URL, already exists",
@@ -86,6 +83,17 @@ def _create(client: Client, name: str, url: str) -> None:
         if not may_be_done(error):
             client.call(Ops.delete_secret(secret))
         raise
+
+
+def _put_url(client: Client, secret: str, url: str, *, is_new: bool) -> None:
+    """The node refuses a URL that can never work. A node of 0.9.0 lacks that check."""
+    try:
+        checked = Ops.put_secret(secret, body=url.encode(), alert_url=True)
+        client.call(checked.only_if(is_new=is_new))
+    except InvalidInput as error:
+        if not error.message.startswith("unknown query parameter"):
+            raise
+        client.call(Ops.put_secret(secret, body=url.encode()).only_if(is_new=is_new))
 
 
 @alert.command("list")
@@ -125,20 +133,6 @@ def _find(client: Client, name: str) -> dict[str, Any]:
         remedy = "`jobctl alert list` lists the alerts."
         raise Failure(f"there is no alert {name}", remedy=remedy, exit_code=NOT_FOUND)
     return found
-
-
-def _check(url: str) -> None:
-    if "://" not in url:
-        remedy = "Give an Apprise URL, such as ntfys://ntfy.example.org/jobs."
-        raise Failure("the URL has no scheme", remedy=remedy, exit_code=USAGE)
-    if _WITHOUT_CHAT.fullmatch(url):
-        raise Failure(
-            "the URL names no chat, and Telegram can suggest one only for a day after you have "
-            "written to your bot",
-            remedy="Use tgram://BOT_TOKEN/CHAT_ID. To find the id, write to your bot, open "
-            "https://api.telegram.org/botBOT_TOKEN/getUpdates, and copy the `id` of `chat`.",
-            exit_code=USAGE,
-        )
 
 
 add_verbs(alert, "alert")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import secrets
 from functools import partial
 
+from actors.backends.alerts.process import check_alert_url
 from actors.backends.fetch.identity_provider import identity_providers
 from actors.backends.machine.attempt_usage import usage_of
 from actors.backends.module_check import check_module
@@ -77,6 +78,7 @@ def _own_node(parts: NodeParts, tunnels: Tunnels) -> OwnNode:
         join_keys=partial(join_keys, parts.keys),
         new_authority=parts.tls.new_authority,
         check_module=check_module,
+        check_alert_url=check_alert_url,
         files=parts.files,
         overdue=parts.space.overdue,
         tunnels=tunnels,

@@ -235,7 +235,7 @@ def test_a_broadcast_is_followed_to_its_result(tab: Tab, tmp_path: Path) -> None
     tab.log_in("/broadcasts/new")
     tab.write(f"name: ask\ntype: command\nshell: {shell}\nreduce: {{strategy: sum}}")
     tab.button("Start broadcast").click()
-    expect(tab.row("node1")).to_contain_text("running")
+    expect(tab.main.get_by_role("listitem", name="node1")).to_contain_text("running")
     (tmp_path / "draft").write_text("42")
     (tmp_path / "draft").rename(tmp_path / "answer")
     expect(tab.main.get_by_role("region", name="Result", exact=True)).to_contain_text("42")

@@ -119,7 +119,7 @@ def test_a_form_can_be_sent_again_after_a_change_or_an_error(memory_tab):
 def test_a_new_alert_replaces_no_secret_and_its_url_can_be_corrected(tab):
     octets = {"Content-Type": "application/octet-stream"}
     tab.node.call("PUT", "/secrets/alert-mine", b"precious", octets)
-    tab.tolerate("412")
+    tab.tolerate("400", "412")
     tab.log_in("/hooks")
     tab.press("New alert")
     tab.dialog.get_by_label("Name", exact=True).fill("My Phone")
@@ -128,13 +128,16 @@ def test_a_new_alert_replaces_no_secret_and_its_url_can_be_corrected(tab):
     expect(tab.dialog.get_by_role("alert")).to_contain_text("the secret alert-mine")
     # This secret is newer than the dialog.
     revision = tab.node.call("PUT", "/secrets/alert-late", b"precious", octets)["revision"]
-    tab.confirm({"Name": "late", "URL": "jsno://127.0.0.1"})
+    tab.confirm({"Name": "late", "URL": "json://127.0.0.1"})
     expect(tab.dialog.get_by_role("alert")).to_contain_text("Nothing was overwritten")
     assert revision in [each["revision"] for each in tab.node.call("GET", "/secrets")["items"]]
     assert "late" not in [each["name"] for each in tab.node.call("GET", "/hooks")["items"]]
 
-    tab.confirm({"Name": "phone"})
-    tab.sees("not a valid Apprise URL")
-    with receiving() as receiver:
-        tab.act("Change URL", {"URL": receiver.url.replace("http", "json")})
-        expect(tab.main.locator("tbody tr")).to_contain_text(["delivered", "not a valid"])
+    tab.confirm({"Name": "phone", "URL": "jsno://127.0.0.1"})
+    expect(tab.dialog.get_by_role("alert")).to_contain_text("not a valid Apprise URL")
+    with receiving() as broken, receiving() as working:
+        broken.answer = lambda _: (404, {})
+        tab.confirm({"URL": broken.url.replace("http", "json")})
+        tab.sees("did not accept")
+        tab.act("Change URL", {"URL": working.url.replace("http", "json")})
+        expect(tab.main.locator("tbody tr")).to_contain_text(["delivered", "did not accept"])

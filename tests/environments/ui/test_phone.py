@@ -50,6 +50,16 @@ def test_deliveries_and_the_audit_trail_keep_their_facts(node, new_tab):
     expect(phone.row("put_hook").get_by_text("admin", exact=True)).to_be_visible()
 
 
+def test_a_broadcast_shows_each_whole_answer(node, new_tab):
+    answer = "the disk of this node has 12 GiB free, and its last backup ran on Sunday"
+    spec = {"name": "ask", "type": "command", "shell": f"echo {answer}"}
+    phone = new_tab(node, **PHONE)
+    phone.log_in(f"/broadcast?id={node.call('POST', '/broadcast', spec)['group_id']}")
+    shown = phone.main.get_by_label("Nodes").get_by_text(answer)
+    expect(shown).to_be_in_viewport(ratio=1)
+    assert shown.evaluate("text => text.scrollWidth <= text.clientWidth")
+
+
 def test_upcoming_runs_show_their_whole_time(node, new_tab):
     node.submit(name="nightly", shell="true", trigger={"cron": "30 3 * * *"})
     phone = new_tab(node, **PHONE)

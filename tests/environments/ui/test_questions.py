@@ -94,6 +94,22 @@ def test_a_job_that_continues_a_kept_checkpoint_goes_after_a_second_answer(tab):
     assert later not in [job["id"] for job in tab.node.call("GET", "/jobs")["items"]]
 
 
+def test_a_run_with_a_kept_job_goes_after_a_second_answer(tab):
+    tab.node.call("PUT", "/pipelines/once", {"name": "once", "jobs": {"build": COMMAND}})
+    run = tab.node.call("POST", "/pipelines/once/trigger", {})["run_id"]
+    tab.node.call("GET", f"/runs/{run}?wait=60s")
+    (job,) = tab.node.call("GET", f"/jobs?run={run}")["items"]
+    tab.node.call("POST", f"/jobs/{job['id']}/keep", {})
+    tab.tolerate("404", "409")
+    tab.log_in(f"/run?id={run}")
+    tab.press("Delete")
+    tab.confirm()
+    expect(tab.dialog).to_contain_text("is kept, so the run was not deleted")
+    tab.press("Delete anyway", tab.dialog)
+    expect(tab.main.locator("h1")).to_have_text("Runs")
+    assert run not in [listed["id"] for listed in tab.node.call("GET", "/runs")["items"]]
+
+
 def test_an_actor_is_marked_among_the_jobs(memory_tab):
     tab = memory_tab
     tab.node.call("POST", "/jobs", COMMAND | {"name": "backup"})

@@ -23,7 +23,7 @@ def test_a_broadcast_of_a_command_shows_the_last_lines(tab):
     broadcast = tab.node.call("POST", "/broadcast", spec)["group_id"]
     assert "(log) last words" in Jobctl(tab.node.data)("broadcast", "get", broadcast).text
     tab.log_in(f"/broadcast?id={broadcast}")
-    expect(tab.row("node1")).to_contain_text("(log) last words")
+    expect(tab.main.get_by_role("listitem", name="node1")).to_contain_text("(log) last words")
     expect(tab.main).not_to_contain_text("null")
 
 
@@ -69,7 +69,9 @@ def test_a_job_says_that_its_gpu_is_paused(memory_tab):
     served.node.cards = (card(0, 24, state="yielding", reason="game.exe uses 20 GiB"),)
     expect(tab.row("train")).to_contain_text("GPU 0 of n1 is yielding: game.exe uses 20 GiB")
     tab.go("Queue")
-    tab.sees("No GPU is available right now: GPU 0 of n1 is yielding")
+    tab.sees("queued while GPU 0 of n1 is yielding")
+    tab.settle()
+    assert tab.main.inner_text().count("game.exe") == 1
     tab.act("Cancel")
     expect(tab.main.get_by_role("listitem", name="train")).to_have_count(0)
 

@@ -70,8 +70,9 @@ def test_a_group_is_reset_with_a_dry_run_and_skips(tab: Tab) -> None:
     expect(tab.dialog).to_contain_text("repeats 5")
     assert node.call("GET", path)["lag_records"] == 0
     reset_to = tab.dialog.get_by_label("Reset to")
+    tab.tolerate("400")
     reset_to.fill("soon")
-    expect(tab.dialog.get_by_role("alert")).to_contain_text("a duration such as 10m")
+    expect(tab.dialog.get_by_role("alert")).to_contain_text("not a place in the topic")
     reset_to.fill("latest")
     expect(tab.dialog).to_contain_text("no change")
     reset_to.fill("1h30m")

@@ -101,6 +101,9 @@ def test_a_reset_fences_commits_and_a_dry_run_changes_nothing(topic: Topic) -> N
     generation = join(topic, "a", start_from="latest")["generation"]
     moves = [{"partition": 1, "before": 5, "after": 2}]
     assert topic.call("PUT", body={"start_from": {"1": 2}, "dry_run": True})["partitions"] == moves
+    for when, offset in (("1h30m", 0), ("0s", 5), ("99999d", 0), ("2001-01-01T00:00:00Z", 0)):
+        moved = topic.call("PUT", body={"start_from": when, "dry_run": True})["partitions"]
+        assert [move["after"] for move in moved] == [offset, offset]
     assert topic.offsets() == [5, 5] and not topic.told("group_reset")
     assert topic.call("PUT", body={"start_from": {"1": 2}})["partitions"] == moves
     with pytest.raises(Refused, match="409"):
@@ -163,7 +166,8 @@ def test_what_is_wrong_is_refused(topic: Topic, node: NodeProcess) -> None:
     join(topic, "a")
     beyond = {"generation": 1, "offsets": [{"partition": 0, "offset": 1}]}
     for method, path, body, says in [
-        ("PUT", "", {"start_from": "yesterday"}, "400.*expected earliest"),
+        ("PUT", "", {"start_from": "yesterday"}, "400.*not a place in the topic"),
+        ("PUT", "/members/b", {"start_from": "1h"}, "400.*expected earliest"),
         ("PUT", "", {"start_from": {"2": 0}}, "400.*no partition 2"),
         ("PUT", "", {"start_from": {"0": -1}}, "400.*whole number"),
         ("PUT", "", {"start_from": {f"x{n}": 0 for n in range(300)}}, "400.*partition numbers"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import sys
 import time
 from pathlib import Path
 from typing import Any
@@ -58,6 +59,13 @@ def test_a_network_that_is_not_allowed_gets_no_connection() -> None:
 
 def test_a_target_on_the_nodes_machine_is_off() -> None:
     assert send("windows://") == LOCAL
+
+
+@pytest.mark.real_starts
+def test_a_sender_that_fails_at_once_has_sent_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "executable", "/bin/false")
+    result = attempt("json://127.0.0.1")
+    assert "exited with status 1" in result.detail and not result.is_unconfirmed
 
 
 def test_a_url_cannot_name_a_file_of_the_node(tmp_path: Path) -> None:

@@ -101,6 +101,7 @@ class Door:
                 join_keys=lambda _: (b"", ""),
                 new_authority=cast(Any, None),
                 check_module=cast(Any, None),
+                check_alert_url=cast(Any, None),
                 files=cast(Any, None),
                 identity_providers=cast(Any, None),
                 machine=cast(Any, None),

@@ -127,6 +127,7 @@ def test_a_job_names_the_cause_if_no_job_has_its_gpus(served, jobctl, cards, cau
     (listed,) = served.api("GET", "/jobs").json["items"]
     sentence = f"queued while {cause}" if cause else "queued (needs a GPU)"
     assert listed["sentence"] == served.api("GET", f"/jobs/{job}").json["sentence"] == sentence
+    assert listed["gpu_wait"] == (cause or None)
     told = jobctl("job", "why", "waits").text
     assert (f"no GPU is available right now: {cause}" in told) == bool(cause)
 

@@ -8,12 +8,14 @@ import re
 import pytest
 from msgspec.structs import replace
 
+from actors.core.job.task_set import advance
 from actors.core.supervisor.pools.waits import why_waiting
 from jobd.cli.base.session import LISTED
 from tests.docs.screens import shows
 from tests.docs.session import commands
 from tests.environments.recipes.reader import example
 from tests.unit.cli.pools import BIG, lease
+from tests.unit.memory.node import NOW_MS
 
 
 @pytest.fixture(autouse=True)
@@ -90,11 +92,23 @@ def test_a_job_that_waits_in_its_pool_says_why_until_it_starts(served, jobctl):
     assert b"no machine has a GPU" in jobctl("pool", "get", "big").out
     shown = served.ask("GET", f"/api/v1/jobs/{job_id}").json
     assert (shown["pool"], shown["pool_wait"]) == ("big", "no machine has a GPU")
+    assert shown["awaits_start"]
 
     served.node.pool_waits.clear()
-    assert served.ask("GET", f"/api/v1/jobs/{job_id}").json["pool_wait"] is None
+    shown = served.ask("GET", f"/api/v1/jobs/{job_id}").json
+    assert (shown["pool_wait"], shown["awaits_start"]) == (None, False)
     assert served.ask("GET", f"/api/v1/jobs/{job_id}/explain").json["reasons"] == []
     assert re.search("pool/big .* running in pool big", jobctl("ps").text)
+
+
+@pytest.mark.parametrize("placement", [{}, {"pool": "big"}])
+def test_a_fan_out_awaits_its_start_until_a_task_runs(served, placement):
+    spec = {"name": "j", "type": "command", "cmd": "true", "tasks": 2, "placement": placement}
+    job_id = served.api("POST", "/jobs", spec).json["id"]
+    served.do(lambda: served.node.commit(advance(served.node.state, job_id, NOW_MS)))
+    assert served.api("GET", f"/jobs/{job_id}").json["awaits_start"]
+    served.do(served.node.start, job_id)
+    assert not served.api("GET", f"/jobs/{job_id}").json["awaits_start"]
 
 
 def test_a_relative_directory_does_not_pin_a_job_of_a_pool_to_this_node(jobctl):

@@ -17,6 +17,7 @@ from typing import Any, cast
 from msgspec.structs import replace
 
 from actors import addresses
+from actors.backends.alerts.process import check_alert_url
 from actors.backends.chunk_store import DiskChunks
 from actors.cluster.peer_door import ReadPeerLog
 from actors.controllers.evictor import Evictor
@@ -292,6 +293,7 @@ class MemoryNode:
                 gpu_meter=lambda: self.gpu_meter,
                 join_keys=lambda _: (b"", ""),
                 check_module=self._check_module,
+                check_alert_url=check_alert_url,
                 files=self.files,
                 machine=self.machine,
                 identity_providers=self._identity_provider,

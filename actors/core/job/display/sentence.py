@@ -71,6 +71,11 @@ def handed_to(pool: str) -> str:
     return f"handed to pool {pool}"
 
 
+def are_tasks_waiting(view: View, job_id: str, job: Job) -> bool:
+    """Return whether a running job is a fan-out of which no task runs."""
+    return job.tasks > 1 and not view.count(keys.attempts_of(job_id))
+
+
 def _finished(view: View, job_id: str, job: Job) -> str:
     why = job.detail
     if why and job.state == "succeeded":
@@ -98,7 +103,7 @@ def _of_failed_task(view: View, job_id: str, job: Job) -> str:
 def _running(view: View, job_id: str, job: Job, spec: JobSpec) -> str:
     if job.displaced_by:
         return f"stopping for {named(view, job.displaced_by)}"
-    if job.tasks > 1 and not view.count(keys.attempts_of(job_id)):
+    if are_tasks_waiting(view, job_id, job):
         return f"tasks waiting{_for_what(view, job, spec)}"
     if spec.checkpoint and (move := awaited_by(view, keys.attempt(job_id, 0, job.n))):
         source = "a copy" if move.copy else f"node {name_of(view, move.source)}"

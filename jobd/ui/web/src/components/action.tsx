@@ -10,7 +10,7 @@ import {
   type SubmitEvent,
 } from "react";
 import { pageOfList } from "@/lib/address";
-import { answersTo, type Answer } from "@/lib/answers";
+import { choicesOf, confirmationOf, type Answer } from "@/lib/answers";
 import { Problem, send } from "@/lib/api";
 import { asCurl, asJobctl, remove, type Command } from "@/lib/command";
 import { mayDiscard } from "@/lib/draft";
@@ -106,9 +106,11 @@ function useSender<Result>() {
   };
 }
 
-/** The API explains a failed condition in terms of HTTP headers, which the user never sees. */
+/** The API explains some refusals in terms of flags or HTTP headers, which the user never sees. */
 function inPlainWords(error: Error, command?: Command) {
-  if (!(error instanceof Problem && error.status === 412)) return error;
+  if (!(error instanceof Problem)) return error;
+  if (confirmationOf(error)) return new Problem({ status: error.status, title: error.message });
+  if (error.status !== 412) return error;
   const [title, remedy] = command?.headers?.["If-None-Match"]
     ? ["This name is already in use.", "Choose another name, or edit the existing item instead."]
     : [
@@ -169,6 +171,11 @@ export function CommandForm<Result>({
   const [sent, setSent] = useState<string>();
   if (sent !== undefined && sent !== contents) setSent(undefined);
   const isReady = commands.length > 0 && !isPending && sent === undefined;
+  // The problems of fields stay while they are corrected, one after another.
+  const isOutdated = !fields.length && variables && contentsOf(variables.commands) !== contents;
+  const { byInput, rest } = problemsOfInputs(isOutdated ? null : error, fields);
+  const refusal = commands.length === 1 ? rest : null;
+  const [confirmation, choices] = [confirmationOf(refusal), choicesOf(refusal)];
 
   function submit(event: SubmitEvent) {
     event.preventDefault();
@@ -179,7 +186,7 @@ export function CommandForm<Result>({
       const asked = { ...action, command: () => commands, destructive: true };
       return opened.set({ action: asked, values: {} });
     }
-    perform();
+    perform(confirmation);
   }
 
   function perform(answer?: Answer) {
@@ -198,35 +205,27 @@ export function CommandForm<Result>({
       },
     );
   }
-  // The problems of fields stay while they are corrected, one after another.
-  const isOutdated = !fields.length && variables && contentsOf(variables.commands) !== contents;
-  const { byInput, rest } = problemsOfInputs(isOutdated ? null : error, fields);
-  const answers = commands.length === 1 ? answersTo(rest) : [];
   return (
     <form className="stack" onSubmit={submit}>
       <InputProblems value={byInput}>{children}</InputProblems>
       {rest && <Failure error={inPlainWords(rest, commands[0])} />}
-      {answers.length > 0 && (
+      {choices.length > 0 && (
         <div className="row">
-          {answers.map((answer) => (
-            <button
-              key={answer.label}
-              type="button"
-              className={classOf(answer)}
-              onClick={() => perform(answer)}
-            >
-              {answer.label}
+          {choices.map((choice) => (
+            <button key={choice.label} type="button" onClick={() => perform(choice)}>
+              {choice.label}
             </button>
           ))}
         </div>
       )}
       <div className="row">
         <ScopedButton
+          key={confirmation?.label} // a new button has no focus, so a held Enter confirms nothing
           scopes={scopes}
           className={classOf({ main: true, destructive })}
           disabled={!isReady}
         >
-          {label}
+          {confirmation?.label ?? label}
         </ScopedButton>
         {beside}
         {isPending && (
@@ -375,13 +374,14 @@ export const IRREVERSIBLE = "This can't be undone.";
 interface DeleteProps {
   noun: string;
   name: string;
+  /** Of an object that shares its name with others. No definition refers to such an object. */
   id?: string;
   title?: string;
   context?: ReactNode;
 }
 
 /** Delete the object of this page, and go to its list. */
-export function Delete({ noun, name, id = name, title, context }: DeleteProps) {
+export function Delete({ noun, name, id, title, context }: DeleteProps) {
   return (
     <Action
       label="Delete"
@@ -391,11 +391,11 @@ export function Delete({ noun, name, id = name, title, context }: DeleteProps) {
       context={
         <>
           {context}
-          <Referrers to={`${noun}/${name}`} />
+          {!id && <Referrers to={`${noun}/${name}`} />}
         </>
       }
       scopes={["write"]}
-      command={() => remove(noun, id)}
+      command={() => remove(noun, id ?? name)}
       goTo={() => pageOfList(noun)}
     />
   );

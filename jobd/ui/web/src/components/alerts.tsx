@@ -1,7 +1,8 @@
 // Alerts are hooks that send a message when work breaks.
 
 import { pageOf } from "@/lib/address";
-import { conditional, putSecret, putSpec, verb } from "@/lib/command";
+import { url } from "@/lib/api";
+import { conditional, putSecret, putSpec, verb, type Command } from "@/lib/command";
 import { useWholeList } from "@/lib/queries";
 import type { HookDetail } from "@/lib/schema";
 import { useMissingScope } from "@/lib/session";
@@ -19,10 +20,15 @@ const URL_FIELD = {
   required: true,
 };
 
-function putUrl(name: string, url: string) {
-  if (url && !url.includes("://")) throw new Error("The URL has no scheme, such as ntfys://.");
-  return { ...putSecret(OWN_SECRET + name, url.trim()), isNeeded: true };
+/** The node refuses a URL that can never work. */
+function putUrl(name: string, value: string) {
+  const put = putSecret(OWN_SECRET + name, value.trim());
+  return { ...put, path: url(put.path, { alert_url: true }), isNeeded: true };
 }
+
+/** One command of jobctl makes all of these requests. */
+const asAlertAdd = (name: string, commands: Command[]) =>
+  commands.map((command) => ({ ...command, jobctl: ["alert", "add", name, "URL"] }));
 
 /** `taken` has the names of all hooks. */
 export function NewAlert({ taken }: { taken: string[] }) {
@@ -38,7 +44,7 @@ export function NewAlert({ taken }: { taken: string[] }) {
       throw new Error(`This alert would replace the secret ${secret}. Choose another name.`);
     const hook = conditional(putSpec("hook", name, toYaml({ alert: { to: { secret } } })));
     const put = conditional(putUrl(name, url));
-    return [put, { ...hook, isNeeded: true }, verb("hook", "test", name)];
+    return asAlertAdd(name, [put, { ...hook, isNeeded: true }, verb("hook", "test", name)]);
   }
   return (
     <Action
@@ -73,7 +79,7 @@ export function ChangeUrl(hook: HookDetail) {
         note={`This replaces the secret ${OWN_SECRET + name}, and sends a test message.`}
         scopes={["admin", "write"]}
         fields={{ url: URL_FIELD }}
-        command={({ url }) => [putUrl(name, url), verb("hook", "test", name)]}
+        command={({ url }) => asAlertAdd(name, [putUrl(name, url), verb("hook", "test", name)])}
       />
     )
   );

@@ -8,12 +8,16 @@ import type { Field } from "./fields";
 import { State } from "./state";
 import { Time } from "./text";
 
-const DURATION = { label: "Duration", placeholder: "Until you resume, or a duration such as 3h" };
+const DURATION = {
+  label: "Duration",
+  help: "Such as 3h, counted from now. Leave it empty to pause until you resume.",
+};
 const RUNNING = {
   label: "Running jobs",
+  help: "In both cases, no new job gets these GPUs.",
   options: {
-    wait: "Let them finish, and start no new ones",
-    stop: "Stop them now",
+    wait: "Wait for these jobs, then stop the others",
+    stop: "Stop all jobs now",
   },
 };
 

@@ -5,14 +5,12 @@ import type { Command } from "./command";
 
 export interface Answer {
   label: string;
-  destructive?: boolean;
   /** Return a refused command with the answer. */
   amend: (command: Command) => Command;
 }
 
 const EVEN_IF_KEPT: Answer = {
   label: "Delete anyway",
-  destructive: true,
   amend: (command) => ({ ...command, path: `${command.path}?even_if_kept=true` }),
 };
 
@@ -21,8 +19,11 @@ const onNode = (node: string): Answer => ({
   amend: (command) => ({ ...command, headers: { ...command.headers, "JobD-Node": node } }),
 });
 
-/** Return the ways in which a refused command can be sent again. */
-export function answersTo(error: unknown) {
-  if (!(error instanceof Problem)) return [];
-  return error.remedy?.includes("`even_if_kept`") ? [EVEN_IF_KEPT] : error.nodes.map(onNode);
+/** Return the confirmation that lifts a refusal, if there is one. */
+export function confirmationOf(error: unknown) {
+  if (error instanceof Problem && error.remedy?.includes("`even_if_kept`")) return EVEN_IF_KEPT;
 }
+
+/** Return the choices with which a refused command can be sent again. */
+export const choicesOf = (error: unknown) =>
+  error instanceof Problem ? error.nodes.map(onNode) : [];

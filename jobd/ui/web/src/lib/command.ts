@@ -38,17 +38,20 @@ export function asCurl({ method = "GET", path, headers = {}, body, file }: Comma
 /** Return an option of jobctl, or nothing for an empty value. */
 export const option = (name: string, value?: string) => (value ? [`--${name}`, value] : []);
 
+/** `jobctl run` starts a job, so the commands for runs have another name. */
+const groupOf = (noun: string) => (noun === "run" ? "runs" : noun);
+
 /** Return `POST /NOUNs/KEY/VERB`, which is `jobctl NOUN VERB KEY`. */
 export const verb = (noun: string, action: string, key: string, ...options: string[]): Command => ({
   method: "POST",
   path: url(`/${noun}s/{key}/${action}`, { key }),
-  jobctl: [noun === "run" ? "runs" : noun, action, key, ...options],
+  jobctl: [groupOf(noun), action, key, ...options],
 });
 
 export const remove = (noun: string, key: string, action = "delete"): Command => ({
   method: "DELETE",
   path: url(`/${noun}s/{key}`, { key }),
-  jobctl: [noun, action, key],
+  jobctl: [groupOf(noun), action, key],
 });
 
 export const submitJob = (spec: string, format = yaml): Command => ({

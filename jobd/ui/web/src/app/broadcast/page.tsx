@@ -1,15 +1,14 @@
 "use client";
 
 import { Action } from "@/components/action";
-import { Subject } from "@/components/link";
+import { Link, Subject } from "@/components/link";
 import { Notices } from "@/components/notices";
 import { Facts, ObjectPage, Page, Section } from "@/components/page";
 import { State } from "@/components/state";
-import { Table } from "@/components/table";
-import { Elapsed, Id, Json, Time, Value } from "@/components/text";
-import { useParams } from "@/lib/address";
+import { Elapsed, Id, Json, Snippet, Time } from "@/components/text";
+import { pageOf, useParams } from "@/lib/address";
 import { url } from "@/lib/api";
-import { count, UNKNOWN, words } from "@/lib/format";
+import { count, words } from "@/lib/format";
 import { useApi } from "@/lib/queries";
 import type { BroadcastDetail, NodeResult } from "@/lib/schema";
 
@@ -19,26 +18,32 @@ function answerOf({ output, output_omitted, last_line, detail, reason }: NodeRes
   return output === null ? detail || words(reason ?? "") : JSON.stringify(output);
 }
 
+function Answer({ result }: { result: NodeResult }) {
+  const { node, name, state, job } = result;
+  const answer = answerOf(result);
+  return (
+    <li aria-label={name}>
+      <Link href={pageOf("node", node)}>{name}</Link>
+      <div>{answer && <Snippet text={answer} />}</div>
+      <div className="row">
+        <State state={state} />
+        {job && <Subject of={`job/${job}`} />}
+      </div>
+    </li>
+  );
+}
+
+/** The rows of a table would cut the answers. */
 function Nodes({ ok, failed, missing, pending }: BroadcastDetail) {
-  const rows = [...ok, ...failed, ...missing, ...pending].sort((a, b) =>
+  const results = [...ok, ...failed, ...missing, ...pending].sort((a, b) =>
     a.name.localeCompare(b.name),
   );
   return (
-    <Table
-      label="Nodes"
-      rows={rows}
-      keyOf={(row) => row.node}
-      columns={[
-        { title: "Node", width: 144, cell: (row) => <Value text={row.name} /> },
-        { title: "State", width: 104, cell: (row) => <State state={row.state} /> },
-        { title: "Output", under: "Node", cell: (row) => <Value mono text={answerOf(row)} /> },
-        {
-          title: "Job",
-          width: 96,
-          cell: (row) => (row.job ? <Subject of={`job/${row.job}`} /> : UNKNOWN),
-        },
-      ]}
-    />
+    <ul className="attention answers" aria-label="Nodes">
+      {results.map((result) => (
+        <Answer key={result.node} result={result} />
+      ))}
+    </ul>
   );
 }
 

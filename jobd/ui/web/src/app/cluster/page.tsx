@@ -44,12 +44,14 @@ function Members({ members }: { members: Member[] }) {
   );
 }
 
+const ROLES: Record<string, string> = { learner: "worker", solo: "only voter" };
+
 function Consensus({ node, consensus, quorums, epoch, revision }: ClusterView) {
   return (
     <Section title={`Consensus on ${useNodeName()(node)}`}>
       <Facts
         facts={{
-          Role: consensus.role === "learner" ? "worker" : consensus.role,
+          Role: ROLES[consensus.role] ?? consensus.role,
           Epoch: epoch,
           Revision: revision,
           "Fast quorum": `${quorums.fast} of ${quorums.voters}`,

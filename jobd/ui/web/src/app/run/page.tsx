@@ -1,6 +1,7 @@
 "use client";
 
 import dynamic from "next/dynamic";
+import { Delete } from "@/components/action";
 import { Start } from "@/components/definition/start";
 import { History } from "@/components/events";
 import { Link, Subject } from "@/components/link";
@@ -59,6 +60,18 @@ function RunWithChanges({ run }: { run: RunDetail }) {
   return <Start definition={data} repeats={run} />;
 }
 
+const DeleteRun = ({ run }: { run: RunDetail }) => (
+  <Delete
+    noun="run"
+    name={run.pipeline}
+    id={run.id}
+    title={`Delete this run of ${run.pipeline}`}
+    context={
+      <p className="ask">This also deletes its jobs and sub-runs, with their logs and artifacts.</p>
+    }
+  />
+);
+
 /** Return a run's newest rerun or, if that was also rerun, the end of the chain. */
 async function readLastRerun(id?: string): Promise<RunView | null> {
   const [rerun] = (await get("/runs", { parent_run: id, limit: 1 })).items;
@@ -84,6 +97,7 @@ export default function Run() {
           actions={
             <RunActions run={run} rerun={rerun}>
               <RunWithChanges run={run} />
+              {run.finished_at && <DeleteRun run={run} />}
             </RunActions>
           }
         >

@@ -132,6 +132,11 @@ function Readers({ topic }: { topic: string }) {
   ));
 }
 
+function deletionOf({ name, records, unavailable }: TopicDetail) {
+  if (unavailable) return `Delete topic ${name} and its records`;
+  return records ? `Delete topic ${name} and ${count(records, "record")}` : `Delete topic ${name}`;
+}
+
 export default function Topic() {
   const { name = "" } = useParams();
   return (
@@ -148,7 +153,7 @@ export default function Topic() {
                 <Action
                   label="Delete"
                   destructive
-                  title={`Delete topic ${name} and ${topic.unavailable ? "its records" : count(topic.records, "record")}`}
+                  title={deletionOf(topic)}
                   note={IRREVERSIBLE}
                   context={<Readers topic={name} />}
                   scopes={["write"]}

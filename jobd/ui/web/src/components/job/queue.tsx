@@ -15,8 +15,11 @@ import { Steering } from "./steering";
 /** Each explanation takes a request every few seconds. */
 const EXPLAINED = 8;
 
-const needsExplaining = ({ standing, tasks }: QueuedJob) =>
-  standing === "running" ? tasks > 1 : standing !== "held";
+function needsExplaining({ standing, tasks, gpu_wait }: QueuedJob) {
+  // The sentences of these jobs already have the cause.
+  if (standing === "held" || gpu_wait) return false;
+  return standing !== "running" || tasks > 1;
+}
 
 function Entry({ job, isExplained }: { job: QueuedJob; isExplained: boolean }) {
   const { id, position, priority, timeout, notices } = job;

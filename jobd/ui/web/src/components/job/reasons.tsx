@@ -56,7 +56,9 @@ const isLasting = ({ phase_s }: Reason) => phase_s === undefined || phase_s >= 2
 
 export function WhyItWaits({ job }: { job: JobView }) {
   const explanation = useApi("/jobs/{id}/explain", { id: job.id }, { everyMs: 2000 });
-  const reasons = ((explanation.data as Explanation | undefined)?.reasons ?? []).filter(isLasting);
+  const isInHeader = ({ code }: Reason) => code === "no_room" && job.gpu_wait;
+  const all = (explanation.data as Explanation | undefined)?.reasons ?? [];
+  const reasons = all.filter((reason) => isLasting(reason) && !isInHeader(reason));
   const running = job.state === "running" && reasons[0]?.code !== "pool_wait";
   if (running && !reasons.length) return null;
   const title = running ? "What this job is doing" : "Why this job is waiting";

@@ -26,13 +26,14 @@ function useLive(job: JobView) {
   const enabled = job.state === "pending" || (job.state === "running" && Boolean(job.pool));
   const queue = useApi("/queue", { limit: 100 }, { enabled, live: false, everyMs: 3000 }).data;
   const live = queue?.items.find(({ id, revision }) => id === job.id && revision === job.revision);
-  return enabled && live ? { ...job, sentence: live.sentence } : job;
+  return enabled && live
+    ? { ...job, sentence: live.sentence, awaits_start: live.awaits_start }
+    : job;
 }
 
 function Started({ job }: { job: JobView }) {
-  const isWaiting = /^(tasks waiting|waiting in pool|handed to pool)/.test(job.sentence ?? "");
   return (
-    <Sentence job={job} state={isWaiting ? "pending" : "running"}>
+    <Sentence job={job} state={job.awaits_start ? "pending" : "running"}>
       {runsUndisturbed(job) && (
         <>
           {" "}

@@ -5,7 +5,6 @@ import { Loaded } from "@/components/feedback";
 import { Section } from "@/components/page";
 import { Table } from "@/components/table";
 import { json, send, url } from "@/lib/api";
-import { useClock } from "@/lib/clock";
 import type { Command } from "@/lib/command";
 import { useDebounced } from "@/lib/debounce";
 import { number, UNKNOWN } from "@/lib/format";
@@ -14,8 +13,6 @@ import { useRead } from "@/lib/queries";
 import type { CursorMove, GroupDetail, GroupMoved } from "@/lib/schema";
 
 const OFFSETS = /^\d+=\d+(,\d+=\d+)*$/;
-const DURATION = /^(\d+(\.\d+)?[smhd])+$/;
-const UNIT_MS: Record<string, number> = { s: 1e3, m: 60e3, h: 3600e3, d: 86_400e3 };
 const CHOICES =
   "Enter earliest, latest, a time such as 2026-12-01T09:00:00Z, a duration such as 10m, or offsets by partition such as 0=17, 1=4.";
 
@@ -55,26 +52,19 @@ function DryRun({ command }: { command: Command }) {
   );
 }
 
-function startOf(to: string, now: number) {
-  if (OFFSETS.test(to))
-    return Object.fromEntries(to.split(",").map((pair) => pair.split("=").map(Number)));
-  if (DURATION.test(to)) {
-    const parts = [...to.matchAll(/([\d.]+)(\w)/g)];
-    const ago = parts.reduce((sum, [, n, unit = ""]) => sum + Number(n) * (UNIT_MS[unit] ?? 0), 0);
-    return new Date(Math.max(0, now - ago)).toISOString();
-  }
-  if (/^(earliest$|latest$|\d{4}-\d\d-\d\d)/.test(to)) return to;
-  throw new Error(`That is not a place in the topic. ${CHOICES}`);
+/** Offsets are a mapping in the API. The node reads every other text itself. */
+function startOf(to: string) {
+  if (!OFFSETS.test(to)) return to;
+  return Object.fromEntries(to.split(",").map((pair) => pair.split("=").map(Number)));
 }
 
 export function Reset({ group }: { group: GroupDetail }) {
-  const now = useClock((now) => now - (now % 1000));
   function command(values: { to: string }): Command {
     const to = values.to.trim().replace(/\s*([=,])\s*/g, "$1");
     return {
       method: "PUT",
       path: pathOf(group),
-      ...json({ start_from: startOf(to, now) }),
+      ...json({ start_from: startOf(to) }),
       jobctl: ["stream", "reset", group.topic, group.name, "--to", to],
     };
   }
