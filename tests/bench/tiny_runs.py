@@ -15,6 +15,7 @@ TINY_RUNS = {
     "consensus": "writes failover --rounds 1 --clients 1",
     "containers": "--rounds 1",
     "curves": "--hours 0.1",
+    "distant": "--rounds 1 --scale 0.01",
     "edit": "--files 20 --rounds 1",
     "events": "10",
     "fan_out": "--lines 40 --rounds 1",
