@@ -74,8 +74,8 @@ _OPTIONS: Final = (
         "--type",
         "type_",
         type=TYPES,
-        default="command",
-        show_default=True,
+        default=lambda: "js" if click.get_current_context().params.get("module") else "command",
+        show_default="command, or js with --module",
         help="The type of job. With `python` or `wasm`, the command is a script or a module on "
         "this machine, which is sent along with the job. A script's PEP 723 dependencies "
         "are installed first.",

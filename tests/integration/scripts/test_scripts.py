@@ -23,7 +23,7 @@ def test_a_module_runs_from_its_file(jobctl: Jobctl, tmp_path: Path) -> None:
         "  return { status: 'processed', by: ctx.job.name };\n"
         "}\n"
     )
-    words = ["-t", "js", "--module", str(file), "--input", '{"n": 7}', "--follow"]
+    words = ["--module", str(file), "--input", '{"n": 7}', "--follow"]
     ran = jobctl("job", "create", "process-data", *words)
     assert (ran.code, ran.out) == (0, b'Processing input: {"n":7}\n')
     output = jobctl("job", "output", newest(jobctl))
