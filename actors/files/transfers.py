@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterable
-from typing import Any, Final
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from typing import Any, Final, TypeVar
 
 Progress = Callable[[int, int], object]  # receives the bytes done and the total
 
+T = TypeVar("T")
 _PROGRESS_S: Final = 0.5
 
 
-async def together(streams: Iterable[Coroutine[Any, Any, None]]) -> None:
+async def together(streams: Iterable[Awaitable[T]]) -> list[T]:
     """Run the streams of a transfer. The first error is raised once all of them have stopped."""
     tasks = [asyncio.ensure_future(each) for each in streams]
     try:
-        await asyncio.gather(*tasks)
+        return await asyncio.gather(*tasks)
     finally:
         for task in tasks:
             task.cancel()

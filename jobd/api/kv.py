@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from msgspec import UNSET
+
 from actors import limits
 from actors.core.store.view import Entry
 from actors.core.text.valid_names import valid_name
@@ -19,6 +21,7 @@ from jobd.api.views.kv_views import KvItem, KvPage, Namespace, NamespacePage
 
 BYTES: Final = "application/octet-stream"
 KEY_RE: Final = re.compile(r"[!-~]{1,256}")
+_LISTED_BYTES: Final = 8 * 1024
 _ABOVE_KEYS: Final = "\x7f"
 VALUE_BYTES: Final = limits.VALUE_BYTES - 16  # the store's own head of a value comes on top
 
@@ -26,9 +29,10 @@ ROUTES: Final = Routes()
 
 
 class KvListQuery(ListQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Keys that begin with `prefix`."""
+    """Keys that begin with `prefix`. With `values`, each comes with its value, up to 8 KiB."""
 
     prefix: str = ""
+    values: bool = False
 
 
 @ROUTES.add("GET", "/kv", "read", "List namespaces", returns=NamespacePage)
@@ -50,7 +54,8 @@ async def list_values(call: Call[KvListQuery, None]) -> Reply:
     namespace, _ = _place(call.path("namespace"), "-")
 
     def shown(key: str, entry: Entry[bytes]) -> KvItem:
-        return KvItem(key, entry.revision, len(entry.record))
+        is_shown = call.query.values and len(entry.record) <= _LISTED_BYTES
+        return KvItem(key, entry.revision, len(entry.record), entry.record if is_shown else UNSET)
 
     page = page_of(call, keys.kv(namespace, call.query.prefix), shown, root=keys.kv(namespace, ""))
     return Reply(KvPage(*page))

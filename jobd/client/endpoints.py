@@ -125,6 +125,7 @@ class Ops:
     list_job_files = Endpoint("GET /jobs/{id}/files", "read")
     get_job_file = Endpoint("GET /jobs/{id}/files/{path:.+}", "read")
     get_job_archive = Endpoint("GET /jobs/{id}/archive", "read")
+    read_result_chunks = Endpoint("POST /jobs/{id}/results/chunks", "read", takes_s=5.0)
     read_job_chunks = Endpoint("POST /jobs/{id}/chunks", "read")
     list_job_folders = Endpoint("GET /jobs/{id}/folders", "read")
     open_job_folder = Endpoint("GET /jobs/{id}/folder", "read")
@@ -253,6 +254,7 @@ class Ops:
 
     upload_archive = Endpoint("POST /filesets", "safe", _BYTES)
     put_file_set = Endpoint("PUT /filesets/{digest}", "safe", takes_s=5.0)
+    send_file_set = Endpoint("POST /filesets/{digest}/send", "safe", _BYTES, takes_s=5.0)
     put_file_times = Endpoint("PUT /filesets/{digest}/times", "safe", _BYTES)
     add_chunks = Endpoint("POST /filesets/{digest}/chunks", "safe", _BYTES)
     get_listing_chunk = Endpoint("GET /filesets/{digest}/listing/{chunk}", "read")

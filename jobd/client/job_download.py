@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from actors.core.files.patterns import Patterns
 from actors.errors import Forbidden, InvalidInput, NotFound
@@ -16,6 +16,7 @@ from jobd.client.endpoints import Ops
 from jobd.client.flow import Call, all_items, run_flow
 from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.operation import Operation, as_it_is, body_of, json_body
+from jobd.client.task_chunks import TaskChunks, TaskFiles
 from jobd.client.workspace_questions import ask_workspace, note_download
 from jobd.files.downloads.download import Download, ReadChunks, write_replanning
 from jobd.files.downloads.merge import Before
@@ -24,20 +25,11 @@ from jobd.files.downloads.replaced_runs import Success
 from jobd.files.downloads.sent_sets import Sent
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Downloaded
-from jobd.files.transfer import Progress
+from jobd.files.transfer import MANY_AT_ONCE, Progress, overlapped
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.notices import ignored_by, ignoring, mention
 
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded
-
-
-class TaskFiles(NamedTuple):
-    """A file set of one task."""
-
-    task: int
-    set: str
-    skipped: list[str]
-    read_chunks: ReadChunks
 
 
 def incomplete_download(text: str, remedy: str) -> Notice:
@@ -91,6 +83,13 @@ def _is_fan_out(job: dict[str, Any] | None, sets: Sequence[TaskFiles]) -> bool:
     return bool(job["tasks"] > 1) if job else any(files.task for files in sets)
 
 
+def _are_all_collected(job: dict[str, Any] | None, results: Sequence[dict[str, Any]]) -> bool:
+    """Return whether the results are those of a single task's last attempt, which has succeeded."""
+    if job is None or job["state"] != "succeeded" or job["tasks"] > 1:
+        return False
+    return [result["attempt"] for result in results] == [job["attempt"]]
+
+
 def uncollected_listing(
     job_id: str, task: int, path: str | None
 ) -> Generator[Operation[Any], Any, Operation[Any] | None]:
@@ -128,15 +127,16 @@ class JobDownload:
     renew: bool = False  # whether unchanged downloads are replaced even without `overwrite`
     written: list[str] = field(default_factory=list)  # the paths, once they are in the folder
     lacks_tasks: bool = field(default=False, init=False)  # unless the job's spec ignores that
+    job: dict[str, Any] | None = field(default=None, init=False)  # as it was before the download
     _may_lack_files: bool = field(default=False, init=False)
 
     def write(
         self, folder: Path, *, before: Before | None = None, overwrite: bool = False
     ) -> Downloaded:
         """Write the files, or resume writing them. Raises NotFound, Conflict, ReadOnly."""
-        job, is_cut_off = self._job()
-        with ignoring(job and job["spec"]):
-            return self._write(job, is_cut_off, folder, before, overwrite)
+        self.job, is_cut_off = self._job()
+        with ignoring(self.job and self.job["spec"]):
+            return self._write(self.job, is_cut_off, folder, before, overwrite)
 
     def _write(
         self,
@@ -154,13 +154,15 @@ class JobDownload:
             self._warn_of_deleted_files(job)
         sent, received = self._sent(job, folder), Received(folder)
         workspace_id = job["spec"].get("workspace", {}).get("id", "") if job else ""
+        chunks = TaskChunks(self.call, self.job_id)
+        chunks.fetch_listings(sets)
 
         def plan(files: TaskFiles) -> Download:
             workspace = None
             if job is not None and not self.checkpoint:
                 workspace = WorkspaceDownload.of(received, job, sent)
             return Download(
-                files.read_chunks,
+                chunks.reader(files),
                 files.set,
                 folder,
                 self.paths,
@@ -179,8 +181,9 @@ class JobDownload:
 
         plans = list(map(plan, sets))  # a conflict in any task leaves the folder as it is
         done, tries = [], 1 if before is None else _MERGES
+        needs = zip(sets, map(Download.missing_pieces, plans), strict=True)
         with received:
-            for files, planned in zip(sets, plans, strict=True):
+            for files, planned in zip(chunks.in_turn(needs), plans, strict=True):
                 again = partial(plan, files)
                 done.append(write_replanning(planned, again, tries, self.warn, self.progress))
                 self.written += planned.paths
@@ -214,7 +217,7 @@ class JobDownload:
             return [self.live]
         if self.checkpoint:
             return self._checkpoints(job or {})
-        return self._kept() if self.is_kept else self._artifacts(is_cut_off)
+        return self._kept() if self.is_kept else self._artifacts(job, is_cut_off)
 
     def _success(self, job: dict[str, Any] | None, files: TaskFiles) -> Success | None:
         """Return None unless the files are all artifacts of a successful job."""
@@ -276,7 +279,7 @@ class JobDownload:
             return False
         return earlier.get("resumed_by") == job["id"] and has_lasting_folder(earlier["spec"])
 
-    def _artifacts(self, is_cut_off: bool) -> list[TaskFiles]:
+    def _artifacts(self, job: dict[str, Any] | None, is_cut_off: bool) -> list[TaskFiles]:
         """Return the artifacts of each task. Uncollected files replace an earlier attempt's."""
         listed = Ops.list_results(self.job_id, limit=500)
         if is_cut_off:
@@ -284,12 +287,13 @@ class JobDownload:
             self._warn_incomplete(text, "download them again when the cluster is back")
         else:
             listed = listed.with_query(consistency="linearizable")
-        sets = {}
-        for each in run_flow(all_items(listed), self.call):
+        sets, results = {}, run_flow(all_items(listed), self.call)
+        for each in results:
             if self.task in (None, task := each["task"]):
-                chunks = partial(Ops.read_job_chunks, self.job_id, task=task)
-                sets[task] = TaskFiles(task, each["set"], each["skipped"], self._reader(chunks))
-        sets |= {each.task: each for each in self._uncollected()}
+                read = self._reader(partial(Ops.read_job_chunks, self.job_id, task=task))
+                sets[task] = TaskFiles(task, each["set"], each["skipped"], read, each["size_bytes"])
+        if not _are_all_collected(job, results):
+            sets |= {each.task: each for each in self._uncollected()}
         if not sets:  # the node's error says why
             self.call(Ops.list_job_files(self.job_id, task=self.task, limit=1))
         return list(sets.values())
@@ -313,7 +317,7 @@ class JobDownload:
         folders = self._folders() if self.task is None else []
         tasks = sorted({f["task"] for f in folders if self.attempt in (None, f["attempt"])})
         tasks = tasks or [self.task or 0]  # without any folder, the node's error says why
-        return [self._open(task, self.attempt, path=tuple(self.paths)) for task in tasks]
+        return self._open_all(tasks, self.attempt)
 
     def _checkpoints(self, job: dict[str, Any]) -> list[TaskFiles]:
         kept = job.get("checkpoints", ()) if self.task is None else ()
@@ -321,7 +325,11 @@ class JobDownload:
         if not job and self.task is None:  # a restore may have undone it
             tasks = sorted({each["task"] for each in self._folders(checkpoint=True)})
         tasks = tasks or [self.task or 0]
-        return [self._open(task, None, path=tuple(self.paths), checkpoint=True) for task in tasks]
+        return self._open_all(tasks, None, checkpoint=True)
+
+    def _open_all(self, tasks: list[int], attempt: int | None, **query: Any) -> list[TaskFiles]:
+        opening = partial(self._open, attempt=attempt, path=tuple(self.paths), **query)
+        return list(overlapped(opening, tasks, MANY_AT_ONCE))
 
     def _folders(self, **query: Any) -> list[dict[str, Any]]:
         try:

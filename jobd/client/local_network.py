@@ -37,7 +37,7 @@ _USUAL_CONNECT_S: Final = 2.0  # for the first try at a voter, if a local node c
 _WITHOUT_QUORUM: Final = ("cancel_job", "pause_gpus", "resume_gpus")
 _BULK: Final = (
     *("offer_chunks", "push_chunks", "read_dataset_chunks"),
-    *("read_job_chunks", "get_job_file", "get_job_archive", "get_artifact"),
+    *("read_job_chunks", "read_result_chunks", "get_job_file", "get_job_archive", "get_artifact"),
     *("read_folder_chunks", "get_folder_archive", "get_live_file"),
     *("forward_actor", "forward_port", "forward_server", "exec_in_job"),
 )

@@ -120,6 +120,12 @@ class SetUploads:
     def __init__(self, call: Call) -> None:
         self._call = call
 
+    def send_set(self, digest: str, bundle: bytes, times: str) -> Mapping[str, Any]:
+        """Like `put_set`, with chunks that the node may lack. `times` names one of the chunks."""
+        with suppress(Conflict, NotFound):  # the pin has expired, or the node awaits its upgrade
+            return dict(self._call(Ops.send_file_set(digest, body=bundle, times=times or None)))
+        return self.put_set(digest)
+
     def put_set(self, digest: str) -> Mapping[str, Any]:
         """Pin a set, and return its state with the chunks that are missing."""
         state: dict[str, Any] = self._call(Ops.put_file_set(digest))

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import posixpath
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from pathlib import Path, PurePath
 from stat import S_ISLNK
@@ -92,6 +92,7 @@ class Prepared(NamedTuple):
     left_out: dict[str, list[str]]
     notices: list[Notice]
     times: bytes = b""  # encoded
+    fresh: Mapping[str, int] = {}  # the sizes of the chunks of files that are new or have changed
 
     def omissions(self, *, is_dry_run: bool = False) -> Iterator[str]:
         """Name the left-out paths that you may expect in a job. A dry run adds the ignored ones."""
@@ -323,7 +324,13 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     _check_links(selection.found, ignore_file)
     cache = source.digests()
     total = sum(each.stat.st_size for each in selection.found)
-    packed = pack(selection.found, cache=cache, progress=counting(progress, "reading", total))
+    fresh: dict[str, int] = {}
+    packed = pack(
+        selection.found,
+        store=lambda digest, data: fresh.setdefault(digest, len(data)),
+        cache=cache,
+        progress=counting(progress, "reading", total),
+    )
     if not (source.is_temporary or source.has_only_folders):
         cache.save()
     if not source.is_temporary:
@@ -331,7 +338,7 @@ def prepare(source: Source, progress: Progress | None = None) -> Prepared:
     for skipped in packed.skipped:
         selection.left_out.setdefault("not a regular file", []).append(skipped.path)
     selection.notices.extend(_notices(source, selection, packed, ignore_file))
-    prepared = Prepared(source, packed, selection.left_out, selection.notices)
+    prepared = Prepared(source, packed, selection.left_out, selection.notices, fresh=fresh)
     if source.is_temporary or source.is_own_package:
         return prepared
     times = {each.path: each.stat.st_mtime_ns for each in selection.found}

@@ -18,6 +18,7 @@ Phase = Literal["scanning", "reading", "sending", "copying", "receiving"]
 Progress = Callable[[Phase, int, int], object]  # receives the bytes done, and the bytes in all
 
 _AT_ONCE: Final = 4  # requests under way; enough to keep the network busy while a node syncs
+MANY_AT_ONCE: Final = 16  # for small requests, whose time is that of the round trip
 
 
 def counting(progress: Progress | None, phase: Phase, total: int) -> Callable[[int], None]:

@@ -1,13 +1,18 @@
-"""Upload a file set. The node says which chunks it lacks, so an interrupted upload resumes."""
+"""Upload a file set. The node says which chunks it lacks, so an interrupted upload resumes.
+
+Asking would take eight requests for one edited file. So the first request brings the chunks that
+the node probably lacks, which is enough after an ordinary edit.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, Final, Protocol
 
 from actors.core.files.bundle import Chunk, batches, bundle
-from actors.core.files.listing import digest_of
+from actors.core.files.listing import digest_of, pages_naming
 from actors.errors import Unavailable
 from actors.folders.packing import FileChanged, Packed
 from actors.model.notice import Notice
@@ -15,10 +20,17 @@ from jobd.files.sources import Prepared
 from jobd.files.transfer import Progress, in_any_order
 
 _FRUITLESS_ROUNDS: Final = 5  # after which a node evidently doesn't keep what it is sent
+# These limit what is sent in vain if the node has it already.
+_UNASKED_BYTES: Final = 128 * 1024
+_WHOLE_LISTING_BYTES: Final = 16 * 1024
+_SOUGHT_CHUNKS: Final = 64  # in a larger listing
 
 
 class UploadPort(Protocol):
     """The operations of an upload. All are safe to repeat, and to call from any thread."""
+
+    def send_set(self, digest: str, bundle: bytes, times: str) -> Mapping[str, Any]:
+        """Like `put_set`, with chunks that the node may lack. `times` names one of the chunks."""
 
     def put_set(self, digest: str) -> Mapping[str, Any]:
         """Pin a set, and return its state with the chunks that are missing."""
@@ -35,24 +47,53 @@ def upload(port: UploadPort, prepared: Prepared, progress: Progress | None = Non
 
     Raises InvalidInput if a file has changed since it was read, and the errors of the port.
     """
-    summary = prepared.packed.summary
-    sent, fruitless, before = 0, 0, None
-    while (state := port.put_set(summary.digest))["state"] != "stored":
-        if state["state"] == "copying":
-            if progress is not None:
-                progress("copying", state["copied_bytes"], summary.size_bytes)
-            continue
-        fruitless = fruitless + 1 if state["missing"] == before else 0
-        if fruitless == _FRUITLESS_ROUNDS:
-            raise Unavailable(
-                f"the node keeps asking for the same parts of {prepared.source.written}",
-                remedy="Connect to a single node rather than through a load balancer.",
-            )
-        before = state["missing"]
-        sent += _send_missing(port, prepared, state, progress)
+    try:
+        return _upload(port, prepared, progress)
+    except FileChanged:
+        prepared.source.digests().forget()
+        raise
+
+
+def _upload(port: UploadPort, prepared: Prepared, progress: Progress | None) -> int:
+    summary, state = prepared.packed.summary, _begin(port, prepared)
+    sent: int = state.get("added_bytes", 0)
+    fruitless, before = 0, None
+    while state["state"] != "stored":
+        if state["state"] == "incomplete":
+            fruitless = fruitless + 1 if state["missing"] == before else 0
+            if fruitless == _FRUITLESS_ROUNDS:
+                raise Unavailable(
+                    f"the node keeps asking for the same parts of {prepared.source.written}",
+                    remedy="Connect to a single node rather than through a load balancer.",
+                )
+            before = state["missing"]
+            sent += _send_missing(port, prepared.packed, state, progress)
+        elif progress is not None:
+            progress("copying", state["copied_bytes"], summary.size_bytes)
+        state = port.put_set(summary.digest)
     if prepared.times:
         _send_times(port, prepared, state.get("times"))
     return sent
+
+
+def _begin(port: UploadPort, prepared: Prepared) -> Mapping[str, Any]:
+    """Send the times and the chunks that the node probably lacks, and return the set's state."""
+    packed, times = prepared.packed, digest_of(prepared.times) if prepared.times else ""
+    chunks = [(digest, packed.read_unverified(digest)) for digest in _likely(prepared)]
+    fitting = next(batches([(times, prepared.times), *chunks] if times else chunks))
+    with _explaining(packed, chunks):
+        return port.send_set(packed.summary.digest, bundle(fitting), times)
+
+
+def _likely(prepared: Prepared) -> list[str]:
+    """Return the root, and the pages and the chunks of the changed files if they are small."""
+    root, *pages = listing = prepared.packed.listing
+    fresh = prepared.fresh if sum(prepared.fresh.values()) <= _UNASKED_BYTES else {}
+    if sum(map(len, listing.values())) <= _WHOLE_LISTING_BYTES:
+        return [root, *pages, *fresh]
+    if len(fresh) > _SOUGHT_CHUNKS:
+        return [root]
+    return [root, *pages_naming(listing, fresh), *fresh]
 
 
 def _send_times(port: UploadPort, prepared: Prepared, stored: str | None) -> None:
@@ -70,31 +111,31 @@ def _send_times(port: UploadPort, prepared: Prepared, stored: str | None) -> Non
 
 
 def _send_missing(
-    port: UploadPort, prepared: Prepared, state: Mapping[str, Any], progress: Progress | None
+    port: UploadPort, packed: Packed, state: Mapping[str, Any], progress: Progress | None
 ) -> int:
-    packed, sent = prepared.packed, 0
-    total = packed.summary.size_bytes
+    sent, total = 0, packed.summary.size_bytes
     is_data = not any(digest in packed.listing for digest in state["missing"])
     chunks = ((digest, packed.read_unverified(digest)) for digest in state["missing"])
-    add = partial(_add, port, packed)
-    try:
-        for size_bytes in in_any_order(add, batches(chunks)):
-            sent += size_bytes
-            if progress is not None and is_data:
-                progress("sending", min(total, total - state["missing_bytes"] + sent), total)
-    except FileChanged:
-        prepared.source.digests().forget()
-        raise
+    for size_bytes in in_any_order(partial(_add, port, packed), batches(chunks)):
+        sent += size_bytes
+        if progress is not None and is_data:
+            progress("sending", min(total, total - state["missing_bytes"] + sent), total)
     return sent
 
 
 def _add(port: UploadPort, packed: Packed, chunks: list[Chunk]) -> int:
-    """Send chunks. The node verifies them, so they are hashed here only to explain a failure."""
     body = bundle(chunks)
-    try:
+    with _explaining(packed, chunks):
         port.add_chunks(packed.summary.digest, body)
+    return len(body)
+
+
+@contextmanager
+def _explaining(packed: Packed, chunks: list[Chunk]) -> Iterator[None]:
+    """The node verifies chunks, so they are hashed here only to explain a failure."""
+    try:
+        yield
     except Exception:  # each port has its own errors
         for digest, data in chunks:
             packed.verify(digest, data)
         raise
-    return len(body)

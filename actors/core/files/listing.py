@@ -17,7 +17,7 @@ from __future__ import annotations
 import hashlib
 import re
 import zlib
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Annotated, Final, Literal, NamedTuple, TypeVar
 
@@ -266,6 +266,12 @@ def build_listing(entries: Iterable[FileEntry]) -> Listing:
     root = _ROOT_MAGIC + msgspec.msgpack.encode((files, size_bytes, named))
     digest = digest_of(root)
     return Listing(Summary(digest, files, size_bytes), {digest: root, **pages})
+
+
+def pages_naming(listing: Mapping[str, bytes], chunks: Iterable[str]) -> list[str]:
+    """Return the pages that name any of these chunks, without decoding them."""
+    wanted = list(map(bytes.fromhex, chunks))
+    return [page for page, data in listing.items() if any(chunk in data for chunk in wanted)]
 
 
 def _pages(entries: Iterable[FileEntry]) -> Iterator[bytes]:

@@ -22,7 +22,7 @@ from actors.core.spec.hook import HookSpec, ignored_by_hook
 from actors.core.spec.ignored_codes import refuse_certain
 from actors.core.spec.trigger_document import TriggerSpec
 from actors.core.store.view import View
-from actors.errors import Conflict, InvalidInput, InvalidSpec, Problem
+from actors.errors import Conflict, InvalidInput, InvalidSpec, PreconditionFailed, Problem
 from actors.model import keys
 from actors.model.ids import NAME_RE
 from actors.model.spec_kind import kind_of_spec
@@ -63,6 +63,7 @@ class DefineQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=
     file: _Path | None = None
     set: _SetName | None = None
     adopt: bool = False
+    if_unchanged: bool = False
 
 
 class PlanQuery(ReadQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
@@ -112,7 +113,8 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     `If-Match` fails after an edit, but not after a run or a pause.
 
     `jobctl apply` also sends the spec's `file`, which is `-` for stdin, and its `set`. Such a
-    request replaces only definitions that `apply` has created, unless you add `adopt`.
+    request replaces only definitions that `apply` has created, unless you add `adopt`. With
+    `if_unchanged`, a request that would write anything fails its precondition instead.
     """
     request, warnings = await _read(call)
     _check_scopes(call, request)
@@ -124,6 +126,9 @@ async def put_definition(call: Call[DefineQuery, bytes]) -> Reply:
     of_edit: list[SpecWarning] = []
 
     def observe(defined: Defined) -> None:
+        if call.query.if_unchanged and defined.txn.ops:
+            cause = f"the request would change {request.key}"
+            raise PreconditionFailed(cause, revision=view.revision)
         effects.append(effect_of(view, request, defined))
         of_edit[:] = defined.warnings
 

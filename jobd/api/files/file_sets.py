@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from typing import Any, Final, Literal
+from typing import Annotated, Any, Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.bundle import bundle, unbundle
 from actors.core.files.holders import record_of
 from actors.core.files.listing import digest_of, is_digest, read_root
 from actors.core.files.port import Missing
 from actors.core.files.references import no_such_set, times_of
 from actors.core.files.times import with_times
-from actors.errors import InvalidInput, NotFound
+from actors.errors import InvalidInput, NotFound, TooLarge
 from actors.files.holdings import Guard
 from jobd.api.routing.call import Call, Reply
 from jobd.api.routing.declaration import Routes
@@ -41,7 +43,7 @@ class FileSetView(msgspec.Struct, frozen=True, kw_only=True):
     all that are known to be missing. While it is `copying`, other voters have `copied_bytes` of it.
 
     `times` is the digest of a stored set's modification times, and is empty if it has none. It is
-    null if you can't send any.
+    null if you can't send any. `added_bytes` is the part of the request that the node lacked.
     """
 
     set: str
@@ -53,6 +55,15 @@ class FileSetView(msgspec.Struct, frozen=True, kw_only=True):
     copied_bytes: int = 0
     skipped: list[SkippedFile] = []
     times: str | None = None
+    added_bytes: int = 0
+
+
+class SendQuery(ChangeQuery, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Which of the chunks is not a part of the set."""
+
+    times: Annotated[
+        str, msgspec.Meta(description="The digest of the chunk with the modification times.")
+    ] = ""
 
 
 def _digest(call: Call[Any, Any]) -> str:
@@ -118,7 +129,47 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
 
     A narrow token with a grant for an app must send every chunk, and then its call, to one node.
     """
-    digest, files = _digest(call), call.gateway.files
+    return Reply(await _state_of(call, _digest(call)))
+
+
+@ROUTES.add(
+    "POST",
+    "/filesets/{digest}/send",
+    "run",
+    "Upload a small file set, or a small change, in one request",
+    accepts=(_BYTES,),
+    returns=FileSetView,
+    counted=True,
+    errors=("conflict", "too_large"),
+    subject=any_app,
+)
+async def send_file_set(call: Call[SendQuery, bytes]) -> Reply:
+    """Start an upload with a bundle of the chunks that the node probably lacks.
+
+    The node takes those that the set is missing, and ignores the others. If the set is then stored,
+    it gets the `times`. Otherwise, continue as after `PUT /filesets/{digest}`.
+    """
+    digest, added_bytes = _digest(call), 0
+    chunks = dict(await call.gateway.files.threads.run(unbundle, call.body))
+    times = chunks.get(call.query.times, b"")
+    if len(times) > limits.FILE_TIMES_BYTES:
+        raise TooLarge(f"the times exceed {limits.FILE_TIMES_BYTES} bytes (FILE_TIMES_BYTES)")
+    while True:  # the root names the pages, and those name the files' chunks
+        state = await _state_of(call, digest)
+        wanted = bundle((chunk, chunks.pop(chunk)) for chunk in state.missing if chunk in chunks)
+        if not wanted:
+            break
+        await _add(call, digest, wanted)
+        added_bytes += len(wanted)
+    if times and state.state == "stored" and state.times not in (None, call.query.times):
+        await _put_times(call, digest, times)
+        state = replace(state, times=call.query.times)
+    return Reply(replace(state, added_bytes=added_bytes))
+
+
+async def _state_of(call: Call[ChangeQuery, Any], digest: str) -> FileSetView:
+    """Pin a set, store it if it is complete, and return its state."""
+    files = call.gateway.files
     if call.principal.is_narrow:
         unsent = await files.narrow.missing(call.principal.token_id, digest)
         if unsent.digests:
@@ -136,29 +187,25 @@ async def put_file_set(call: Call[ChangeQuery, None]) -> Reply:
     times_digest = None
     if times is not None:
         times_digest = digest_of(times) if times else ""
-    return Reply(
-        FileSetView(
-            set=digest,
-            state="stored" if copy.task.done() else "copying",
-            files=record.files,
-            size_bytes=record.size_bytes,
-            copied_bytes=record.size_bytes if copy.task.done() else copy.done_bytes,
-            times=times_digest,
-        )
+    return FileSetView(
+        set=digest,
+        state="stored" if copy.task.done() else "copying",
+        files=record.files,
+        size_bytes=record.size_bytes,
+        copied_bytes=record.size_bytes if copy.task.done() else copy.done_bytes,
+        times=times_digest,
     )
 
 
-def _incomplete(digest: str, missing: Missing) -> Reply:
+def _incomplete(digest: str, missing: Missing) -> FileSetView:
     summary = missing.summary
-    return Reply(
-        FileSetView(
-            set=digest,
-            state="incomplete",
-            files=summary.files if summary is not None else 0,
-            size_bytes=summary.size_bytes if summary is not None else 0,
-            missing=missing.digests,
-            missing_bytes=missing.size_bytes,
-        )
+    return FileSetView(
+        set=digest,
+        state="incomplete",
+        files=summary.files if summary is not None else 0,
+        size_bytes=summary.size_bytes if summary is not None else 0,
+        missing=missing.digests,
+        missing_bytes=missing.size_bytes,
     )
 
 
@@ -179,9 +226,13 @@ async def add_chunks(call: Call[ChangeQuery, bytes]) -> Reply:
     The body is a sequence of chunks, each preceded by its SHA-256 digest (32 bytes) and its length
     (4 bytes, big-endian).
     """
-    narrow_token = call.principal.token_id if call.principal.is_narrow else ""
-    await call.gateway.files.add(_digest(call), call.body, narrow_token)
+    await _add(call, _digest(call), call.body)
     return Reply()
+
+
+async def _add(call: Call[ChangeQuery, bytes], digest: str, chunks: bytes) -> None:
+    narrow_token = call.principal.token_id if call.principal.is_narrow else ""
+    await call.gateway.files.add(digest, chunks, narrow_token)
 
 
 @ROUTES.add(
@@ -199,10 +250,14 @@ async def put_file_times(call: Call[ChangeQuery, bytes]) -> Reply:
     The body is a MessagePack array, compressed with zlib. For each entry of the listing, it has the
     difference from the previous entry's time in nanoseconds. The first counts from 1970.
     """
-    digest, gateway = _digest(call), call.gateway
-    await gateway.files.threads.run(with_times, await gateway.files.entries(digest), call.body)
-    await gateway.put_file_times(digest, call.body)
+    await _put_times(call, _digest(call), call.body)
     return Reply()
+
+
+async def _put_times(call: Call[ChangeQuery, bytes], digest: str, times: bytes) -> None:
+    files = call.gateway.files
+    await files.threads.run(with_times, await files.entries(digest), times)
+    await call.gateway.put_file_times(digest, times)
 
 
 @ROUTES.add(

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing, suppress
-from typing import Final
+from itertools import batched
+from typing import Final, TypeVar
 
 from actors import limits
 from actors.core.files.bundle import HEADER_BYTES, bundle
-from actors.core.files.listing import FileEntry, read_root
+from actors.core.files.listing import FileEntry, read_listing, read_root
 from actors.core.job.files.artifact_records import delete_artifacts, records_of
 from actors.core.job.keeping import HOW_TO_KEEP
 from actors.core.retention.gone import Gone, artifacts_gone, output_gone
@@ -17,6 +18,7 @@ from actors.core.store.txn import Txn
 from actors.core.store.view import View
 from actors.errors import NotFound, Unavailable
 from actors.files.node_files import NodeFiles
+from actors.files.transfers import together
 from actors.model import keys
 from actors.model.ids import is_id
 from actors.model.job import TERMINAL
@@ -25,7 +27,11 @@ from jobd.api.base.reading import beside_loop
 from jobd.api.gateway.past import NodeHistory
 from jobd.api.gateway.repeats import Repeats
 
+T = TypeVar("T")
 _CACHED: Final = 4  # sets whose chunks are known; a download asks for one set many times
+_SMALL_BYTES: Final = limits.BODY_BYTES // 4  # a listing and files of this size fit into one body
+_SETS_AT_ONCE: Final = 16  # their holder may be a distant node
+_JOINING_MS: Final = 5_000
 
 
 class JobFiles:
@@ -101,6 +107,33 @@ class JobFiles:
                 break
             taken.append(chunk)
         return bundle(zip(taken, await self._whole(digest, taken), strict=True))
+
+    async def listing(self, digest: str, *, with_data: bool) -> bytes:
+        """Return a bundle of a set's root, and of its pages and its data while they are small."""
+        (root,) = await self._whole(digest, [digest])
+        chunks, (summary, pages) = {digest: root}, read_root(digest, root)
+
+        async def add(wanted: list[str]) -> None:
+            chunks.update(zip(wanted, await self._whole(digest, wanted), strict=True))
+
+        if sum(size_bytes for _, size_bytes in pages) <= _SMALL_BYTES:
+            await add([page for page, _ in pages])
+            if with_data and summary.size_bytes <= _SMALL_BYTES:
+                entries = await self._files.threads.run(read_listing, digest, chunks.__getitem__)
+                await add([chunk for entry in entries for chunk in entry.chunks])
+        return bundle(chunks.items())
+
+    async def joined(self, read: Callable[[T], Awaitable[bytes]], wanted: Sequence[T]) -> bytes:
+        """Return the first bundles as one: as many as fit into a body and take a few seconds."""
+        body, until_ms = bytearray(), self._clock.now_ms() + _JOINING_MS
+        for some in batched(wanted, _SETS_AT_ONCE, strict=False):
+            for part in await together(map(read, some)):
+                if len(body) + len(part) > limits.BODY_BYTES:
+                    return bytes(body)
+                body += part
+            if self._clock.now_ms() >= until_ms:
+                break
+        return bytes(body)
 
     async def _whole(self, digest: str, chunks: Sequence[str]) -> list[bytes]:
         async with aclosing(self._files.read(digest, chunks)) as pieces:

@@ -31,7 +31,7 @@ from jobd.api.jobs.withheld_files import check_may_download
 from jobd.api.routing.call import Call, Pieces, Reply
 from jobd.api.routing.cursor import make_cursor, page_of, read_cursor
 from jobd.api.routing.declaration import Routes
-from jobd.api.routing.query import ListQuery, TaskIndex
+from jobd.api.routing.query import ListQuery, ReadQuery, TaskIndex
 from jobd.api.views.file_views import JobFilePage, JobFileView, ResultPage, ResultView
 
 if TYPE_CHECKING:
@@ -69,6 +69,20 @@ class ChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The digests of the chunks to download."""
 
     digests: Annotated[list[_Digest], msgspec.Meta(min_length=1)]
+
+
+class WantedChunks(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Chunks of one task's artifacts. Without `digests`, they are those of its listing."""
+
+    task: TaskIndex
+    digests: list[_Digest] = []
+
+
+class ResultChunksBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The chunks to download. `with_data` adds the files' chunks to the listing of a small set."""
+
+    tasks: Annotated[list[WantedChunks], msgspec.Meta(min_length=1, max_length=limits.LIST_ITEMS)]
+    with_data: bool = False
 
 
 @ROUTES.add(
@@ -212,6 +226,35 @@ async def read_job_chunks(call: Call[TaskQuery, ChunksBody]) -> Reply:
     files, job_id = call.gateway.job_files, call.path("id")
     record = await files.record(job_id, call.query.task)
     data = await files.chunks(record.set, call.body.digests)
+    return Reply(data, headers={"Content-Disposition": "attachment"})
+
+
+@ROUTES.add(
+    "POST",
+    "/jobs/{id}/results/chunks",
+    "read",
+    "Download chunks of the files of several tasks",
+    returns=bytes,
+    produces=BYTES,
+    errors=_ELSEWHERE,
+    subject=own_job,
+)
+async def read_result_chunks(call: Call[ReadQuery, ResultChunksBody]) -> Reply:
+    """Download listings or chunks of the `artifacts` of several tasks in one bundle.
+
+    The bundle covers the first of the tasks: as many as fit into a body and take a few seconds, and
+    at least one. Of a large listing, it has only the root.
+    """
+    await check_may_download(call)
+    files, job_id = call.gateway.job_files, call.path("id")
+
+    async def read(wanted: WantedChunks) -> bytes:
+        record = await files.record(job_id, wanted.task)
+        if wanted.digests:
+            return await files.chunks(record.set, wanted.digests)
+        return await files.listing(record.set, with_data=call.body.with_data)
+
+    data = await files.joined(read, call.body.tasks)
     return Reply(data, headers={"Content-Disposition": "attachment"})
 
 

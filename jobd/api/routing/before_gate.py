@@ -29,6 +29,7 @@ BEFORE_GATE: Final = frozenset(
         # `jobctl node upgrade`, which may upload a release.
         "get_node_machine",
         "upgrade_node",
+        "send_file_set",
         "put_file_set",
         "add_chunks",
     }

@@ -56,12 +56,13 @@ _OF_A_JOB: Final = (
     *("get_job", "cancel_job", "list_attempts", "get_output", "get_outcome", "get_job_metrics"),
     *("read_logs", "stream_logs", "stream_log_pages", "record_call", "list_calls"),
     *("list_artifacts", "get_artifact", "list_results", "list_job_files", "get_job_file"),
-    *("get_job_archive", "read_job_chunks"),
+    *("get_job_archive", "read_job_chunks", "read_result_chunks"),
 )
 OWN_WORK: Final[dict[str, Subject]] = {
     "submit_job": _new_job,
     "list_nodes": _anything,  # a client's greeting; the list is empty
-    **dict.fromkeys(("submit_batch", "call_function", "put_file_set", "add_chunks"), _anything),
+    **dict.fromkeys(("submit_batch", "call_function"), _anything),
+    **dict.fromkeys(("send_file_set", "put_file_set", "add_chunks"), _anything),
     "get_listing_chunk": _anything,  # like a job's `files`, it needs the digest of a set
     **dict.fromkeys(("get_server", "forward_server"), _own_class),
     **dict.fromkeys(_OF_A_JOB, _own_job),

@@ -116,7 +116,7 @@ _STEERING: Final = (
 _OF_DATA: Final = (
     *("open_job_folder", "list_folder_files", "get_folder_archive", "read_folder_chunks"),
     *("upload_archive", "put_file_set", "add_chunks", "put_file_times", "get_listing_chunk"),
-    *("read_dataset_chunks", "offer_chunks", "push_chunks", "compare_workspace"),
+    *("send_file_set", "read_dataset_chunks", "offer_chunks", "push_chunks", "compare_workspace"),
     *("put_value", "delete_value", "emit_event", "put_module"),
     *("put_topic", "delete_topic", "produce_records", "produce_batch", "commit_batch"),
     *("put_group", "delete_group", "skip_records", "join_group", "leave_group"),

@@ -8,11 +8,12 @@ from jobd.api.views.page import Page
 
 
 class KvItem(msgspec.Struct, frozen=True):
-    """A key in a namespace."""
+    """A key in a namespace. It has a `value` only if you have asked for that."""
 
     key: str
     revision: int
     size_bytes: int
+    value: bytes | msgspec.UnsetType = msgspec.UNSET
 
 
 class KvPage(Page[KvItem], frozen=True):

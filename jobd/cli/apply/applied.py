@@ -24,16 +24,15 @@ from typing import Any, Final
 from actors.errors import Forbidden, NotFound
 from actors.model.mark import FOLDER_SET, MARKS, Mark, is_named
 from actors.model.project import PROJECTS, Claim, Project
+from jobd.cli.apply.listed_values import ListedValues
 from jobd.cli.apply.spec_tree import SpecTree
 from jobd.cli.base.session import Session
-from jobd.cli.specs.documents import Document, files_of, id_of, values_of
+from jobd.cli.specs.documents import Document, files_of, id_of, noun_of, values_of
 from jobd.client.endpoints import Ops, endpoint_named
-from jobd.client.flow import all_items
 from jobd.client.left_records import deleting
-from jobd.client.operation import Operation, body_of
+from jobd.client.operation import Operation
 from jobd.files.project_identity import has_moved, project_of
 
-_PAGE: Final = 500
 _OF_JOBS: Final = ("schedule/", "trigger/")
 
 
@@ -113,6 +112,10 @@ class Applied:
         self.contained.add(id_)
         self._unseen[name_of(id_)] -= 1
 
+    def knows(self, document: Document) -> bool:
+        """Return whether a document has been applied before, and so is probably unchanged."""
+        return noun_of(document) != "job" and id_of(document) in self.owners
+
     def set_for(self, document: Document) -> str:
         """Return the set from which a document is applied: the named set, or its folder's."""
         file = absolute_path(document.file)
@@ -151,9 +154,16 @@ class Applied:
     def _project_for(self, id_: str) -> Project | None:
         """Return the project that is recorded for a marked object."""
         with suppress(NotFound, Forbidden):
-            value = self._session.client.call(Ops.get_value(PROJECTS, id_).reading(body_of))
-            return Project.read(value, self.mark(id_).made)
+            return Project.read(self._listed_projects.get(id_), self.mark(id_).made)
         return None
+
+    @cached_property
+    def _listed_projects(self) -> ListedValues:
+        return ListedValues(self._session.client, PROJECTS)
+
+    @cached_property
+    def _listed_marks(self) -> ListedValues:
+        return ListedValues(self._session.current, MARKS)
 
     def _project_of(self, folder: Path) -> Project:
         if folder not in self._projects:
@@ -164,8 +174,8 @@ class Applied:
         """Return the mark of an object, which is empty if there is none."""
         if id_ not in self._marks and id_ in self.owners:
             with suppress(NotFound):
-                read = Ops.get_value(MARKS, f"{id_}@{self.owners[id_]}").reading(body_of)
-                self._marks[id_] = Mark.read(self.owners[id_], self._session.client.call(read))
+                value = self._listed_marks.get(f"{id_}@{self.owners[id_]}")
+                self._marks[id_] = Mark.read(self.owners[id_], value)
         return self._marks.get(id_, Mark())
 
     def is_from_same_file(self, document: Document, mark: Mark) -> bool:
@@ -302,9 +312,7 @@ class Applied:
         if is_named(owner) and not self.name:
             # Without the set's name, a file may replace its definition, but it prunes nothing.
             return bool(self.names[name_of(id_)]) and self.mark(id_).file in self._read
-        # Reading a mark takes a request, so the marks of unrelated sets are skipped.
-        may_be_own = owner in self._own_sets or bool(self._recursed)
-        return may_be_own and self._covers(self.mark(id_)) and not self._is_of_predecessor(id_)
+        return self._covers(self.mark(id_)) and not self._is_of_predecessor(id_)
 
     def _is_of_predecessor(self, id_: str) -> bool:
         """Return whether an object is of another project that was checked out in its folder."""
@@ -345,11 +353,11 @@ class Applied:
     def owners(self) -> dict[str, str]:
         """The set of each marked object. A token that can only run jobs sees no marks."""
         try:
-            marks = self._session.current.run(all_items(Ops.list_values(MARKS, limit=_PAGE)))
+            keys = self._listed_marks.encoded
         except Forbidden as refusal:
             self.refusal = refusal
             return {}
-        return {id_: owner for id_, _, owner in (mark["key"].rpartition("@") for mark in marks)}
+        return {id_: owner for id_, _, owner in (key.rpartition("@") for key in keys)}
 
 
 def absolute_path(file: str) -> str:

@@ -7,19 +7,27 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from concurrent.futures import Future
+from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import click
 
-from actors.errors import Conflict, Forbidden, InvalidInput, InvalidSpec, JobdError
+from actors.errors import Conflict, Forbidden, InvalidInput
 from actors.model.ids import NAME_RE
 from jobd.cli.apply.absent_programs import note_absent_modules, note_absent_scripts
 from jobd.cli.apply.applied import Applied, name_of, operation_on, set_of
 from jobd.cli.apply.apply_outlook import note_unplaceable
-from jobd.cli.apply.definition import apply_definition, plan_definition
+from jobd.cli.apply.definition import (
+    Effect,
+    apply_definition,
+    begin_plan,
+    begin_put,
+    plan_definition,
+)
+from jobd.cli.apply.in_turn import in_turn
 from jobd.cli.apply.leftovers import (
     cancel_replaced_jobs,
     check_unneeded,
@@ -35,12 +43,11 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
 from jobd.cli.base.drawing.layout import Column, Layout
-from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure, of_error, remedy_lines
+from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
 from jobd.cli.base.output import (
     because,
     items_of,
     note,
-    note_problems,
     output_option,
     print_items,
     print_lines,
@@ -49,7 +56,6 @@ from jobd.cli.base.output import (
 )
 from jobd.cli.base.remarks import say_outcome
 from jobd.cli.base.session import Session, pass_session
-from jobd.cli.base.status_line import StatusLine
 from jobd.cli.local_paths import SpecFilesCommand
 from jobd.cli.specs.documents import (
     Document,
@@ -57,16 +63,17 @@ from jobd.cli.specs.documents import (
     file_option,
     id_of,
     in_order,
-    is_valid,
     kind_of,
     noun_of,
     values_of,
 )
 from jobd.cli.specs.file_notes import holding_file_notes
+from jobd.cli.specs.postponing import postponing
 from jobd.cli.specs.working_directory import settle_document
 from jobd.client.endpoints import Ops
 from jobd.files.local_paths import has_project, jobs_in
 
+T = TypeVar("T")
 DIFFERENT: Final = 1
 _APPLIED: Final[tuple[Column, ...]] = (
     ("RESULT", lambda item: "updated" if item["result"] == "changed" else item["result"]),
@@ -173,7 +180,8 @@ def apply(
             raise Conflict(f"nothing was applied: {notice.text}", remedy=notice.remedy)
         warn(notice)
     try:
-        list(_each_of(documents, partial(_apply, session, marks, may_prune, applied)))
+        begin = partial(_begin_applying, session, marks, may_prune, applied)
+        list(in_turn(documents, begin, marks.knows))
         gone = leftovers(session.client, marks)
         if prunes:
             check_unneeded(session.client, gone)
@@ -185,27 +193,44 @@ def apply(
         _print_applied(form, applied)
 
 
-def _apply(
+def _begin_applying(
     session: Session,
     marks: Applied,
     may_prune: Callable[[Sequence[str]], bool],
     applied: list[dict[str, Any]],
     document: Document,
-) -> None:
-    """Apply a document, and add its rows to `applied`."""
-    with holding_file_notes() as file_notes:
+) -> Callable[[], None]:
+    """Begin to send a document. The result applies it, and adds its rows to `applied`."""
+    client, rows_before = session.client, len(applied)
+    is_known = marks.knows(document)
+    with (
+        holding_file_notes() as file_notes,
+        postponing() if is_known else nullcontext(()) as uploads,
+    ):
         settled = _settled(session, marks, document)
-    if noun_of(settled) == "job":
-        applied.append(apply_job(session.client, marks, settled))
-    else:
-        applied.extend(apply_definition(session.current, marks, settled, may_prune))
-    result = applied[-1]["result"]
-    if result == "created":
-        cancel_replaced_jobs(session.client, marks, settled)
-    if result != "unchanged":
-        for line in file_notes:
-            note(line)
-        note_unplaceable(session.client, settled)
+    origin_headers = client.origin_headers
+    begun = begin_put(client, marks, settled) if is_known else None
+
+    def finish() -> None:
+        for step in uploads:
+            step()
+        client.origin_headers = origin_headers
+        if noun_of(settled) == "job":
+            applied.append(apply_job(client, marks, settled))
+        else:
+            # A change to another definition may have made this one invalid.
+            is_current = all(row["result"] == "unchanged" for row in applied[rows_before:])
+            answer = begun if is_current else None
+            applied.extend(apply_definition(session.current, marks, settled, may_prune, answer))
+        result = applied[-1]["result"]
+        if result == "created":
+            cancel_replaced_jobs(client, marks, settled)
+        if result != "unchanged":
+            for line in file_notes:
+                note(line)
+            note_unplaceable(client, settled)
+
+    return finish
 
 
 def _print_applied(form: str, applied: list[dict[str, Any]]) -> None:
@@ -266,7 +291,7 @@ def diff(
     marks = Applied(session, tree, set_name)
     if notice := clone_notice(session, tree, marks):
         warn(notice)
-    for lines in _each_of(tree.documents, partial(_diff, session, marks)):
+    for lines in _previews(session, marks, tree, _diff, is_diff=True):
         print_lines(lines)
         differ = differ or bool(lines)
     for id_ in leftovers(session.client, marks):
@@ -292,12 +317,7 @@ def plan(
     session.is_dry_run = True
     tree = _read(files, pool, recursive=recursive)
     marks = Applied(session, tree)
-
-    def plan_one(document: Document) -> tuple[dict[str, Any], str]:
-        settled = _settled(session, marks, document)
-        return _plan(session.client, marks, settled), noun_of(settled)
-
-    plans = _each_of(tree.documents, plan_one)
+    plans = _previews(session, marks, tree, _plan, is_diff=False)
     if form == "table":
         for item, noun in plans:
             print_prose(form, _plan_lines(item, noun))
@@ -317,41 +337,27 @@ _PLANNED: Final[tuple[Column, ...]] = (
 )
 
 
-def _each_of(documents: Sequence[Document], do: Callable[[Document], Any]) -> Iterator[Any]:
-    """Yield what is done with each valid document; raise Failure behind the last if any failed.
+def _previews(
+    session: Session,
+    marks: Applied,
+    tree: SpecTree,
+    preview: Callable[[Session, Applied, Document, Future[Effect] | None], T],
+    *,
+    is_diff: bool,
+) -> Iterator[T]:
+    """Yield the preview of each document. A diff names the files that matter, without notes."""
 
-    What is wrong with the others is told.
-    """
-    line, codes = StatusLine(), []
-    places: dict[str, str] = {}  # of what is kept by its name
-    for number, document in enumerate(documents, 1):
-        if not is_valid(document, warns=kind_of(document) != "pipeline"):  # the node warns of those
-            codes.append(INVALID_SPEC)
-            continue
-        id_ = id_of(document)
-        if not id_.startswith("job/") and places.setdefault(id_, document.place) != document.place:
-            note(f"{document.place}: {id_} is also defined in {places[id_]}: rename one of them")
-            codes.append(INVALID_SPEC)
-            continue
-        if len(documents) > 1:
-            line.show(f"{number} of {len(documents)}: {document.place}")
-        try:
-            done = do(document)
-        except JobdError as e:
-            if not e.status:
-                raise
-            line.clear()
-            if isinstance(e, InvalidSpec):
-                note_problems(document.file, (each._asdict() for each in e.problems))
-            else:
-                note(f"{document.place}: {e.message}", *remedy_lines(e))
-            codes.append(of_error(e))
-        else:
-            line.clear()
-            yield done
-    if codes:
-        count = f"{len(codes)} of {len(documents)} specs failed" if len(documents) > 1 else ""
-        raise Failure(count, exit_code=codes[0])
+    def has_plan(document: Document) -> bool:
+        """`plan` shows a scheduled job as its next job."""
+        return (noun_of if is_diff else kind_of)(document) != "job"
+
+    def begin(document: Document) -> Callable[[], T]:
+        with holding_file_notes() if is_diff else nullcontext():
+            settled = _settled(session, marks, document)
+        begun = begin_plan(session.client, marks, settled) if has_plan(settled) else None
+        return partial(preview, session, marks, settled, begun)
+
+    return in_turn(tree.documents, begin, has_plan)
 
 
 def _settled(session: Session, marks: Applied, document: Document) -> Document:
@@ -381,12 +387,20 @@ def _with_stored_labels(client: Client, document: Document) -> Document:
     return document
 
 
-def _plan(client: Client, marks: Applied, document: Document) -> dict[str, Any]:
+def _plan(
+    session: Session, marks: Applied, document: Document, begun: Future[Effect] | None
+) -> tuple[dict[str, Any], str]:
+    return _planned(session.client, marks, document, begun), noun_of(document)
+
+
+def _planned(
+    client: Client, marks: Applied, document: Document, begun: Future[Effect] | None
+) -> dict[str, Any]:
     """Return the plan of a job, or the effect of another kind of spec in the same form."""
     kind = kind_of(document)
     if kind == "job":
         return {"file": document.place, **client.call(Ops.plan_job(body=document.text))}
-    effect = plan_definition(client, marks, document)
+    effect = plan_definition(client, marks, document, begun)
     spec = effect["after"]
     if kind == "pipeline":
         steps = len(spec["jobs"]) + len(spec.get("finally", ()))
@@ -405,12 +419,12 @@ def _plan(client: Client, marks: Applied, document: Document) -> dict[str, Any]:
     }
 
 
-def _diff(session: Session, marks: Applied, document: Document) -> list[str]:
+def _diff(
+    session: Session, marks: Applied, document: Document, begun: Future[Effect] | None
+) -> list[str]:
     from jobd.cli.apply.changed_files import ChangedFiles  # it loads the code for files
 
-    with holding_file_notes():  # the diff names the files that matter
-        document = _settled(session, marks, document)
-    old_id, before, after = _versions(session.client, marks, document)
+    old_id, before, after = _versions(session.client, marks, document, begun)
     if before is None:
         return _compared([], after, f"no {noun_of(document)} {after['name']}", document)
     files = ChangedFiles(session)
@@ -420,11 +434,13 @@ def _diff(session: Session, marks: Applied, document: Document) -> list[str]:
     return lines + [f"  {word}: {path}" for path, word in sorted(files.changes.items())]
 
 
-def _versions(client: Client, marks: Applied, document: Document) -> tuple[str, Any, Any]:
+def _versions(
+    client: Client, marks: Applied, document: Document, begun: Future[Effect] | None
+) -> tuple[str, Any, Any]:
     """Return the id of a document's predecessor, its spec or None, and the document's spec."""
     name = values_of(document)["name"]
     if noun_of(document) != "job":
-        effect = plan_definition(client, marks, document)
+        effect = plan_definition(client, marks, document, begun)
         namesakes = (id_ for id_ in effect["replaced"] if name_of(id_) == name)
         return next(namesakes, effect["id"]), effect["before"], effect["after"]
     planned = plan_job(client, marks, document)

@@ -8,10 +8,12 @@ from __future__ import annotations
 import ast
 import warnings
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
-from actors.errors import Conflict
+from actors.errors import Conflict, JobdError
 from actors.model.mark import Mark, is_named
 from actors.model.notice import Notice
 from jobd.api.base.project_header import project_headers
@@ -31,6 +33,7 @@ from jobd.cli.specs.documents import (
     warn_about,
 )
 from jobd.client.endpoints import Endpoint, Ops
+from jobd.client.operation import Operation
 
 Effect = dict[str, Any]  # a `DefinitionPut`
 # `apply` is meant to replace the work of a name, and has its own warnings about placement.
@@ -38,15 +41,34 @@ _UNWANTED: Final = ("dropped_settings", "no_fitting_node")
 _OFFERED: Final = 64  # the ids that fit into the URL of a request
 
 
+def begin_put(client: Client, marks: Applied, document: Document) -> Future[Effect]:
+    """Send a definition ahead of its turn. The node refuses unless there is nothing to write."""
+    asked = _request(Ops.put_definition, marks, document, marks.given_up_for(document))
+    return client.begin(asked.with_query(if_unchanged=True))
+
+
+def begin_plan(client: Client, marks: Applied, document: Document) -> Future[Effect]:
+    """Ask for a definition's plan ahead of its turn."""
+    return client.begin(_request(Ops.plan_definition, marks, document, _offered(marks, document)))
+
+
+def _if_accepted(begun: Future[Effect] | None) -> Effect | None:
+    """After a refusal, the ordinary request makes the change or explains the error."""
+    with suppress(JobdError):
+        return begun.result() if begun else None
+    return None
+
+
 def apply_definition(
     client: Client,
     marks: Applied,
     document: Document,
     may_prune: Callable[[Sequence[str]], bool],
+    begun: Future[Effect] | None,
 ) -> Iterator[dict[str, Any]]:
     """Store a definition. Yield a row for each one that was pruned for it, and then its own row."""
     name = values_of(document)["name"]
-    effect = _put(client, marks, document, may_prune)
+    effect = _if_accepted(begun) or _put(client, marks, document, may_prune)
     note_node_warnings(document, effect["warnings"])
     say_place(effect)
     _note_owner(marks, document, effect)
@@ -65,11 +87,13 @@ def apply_definition(
     yield _row_of(document, effect["result"])
 
 
-def plan_definition(client: Client, marks: Applied, document: Document) -> Effect:
+def plan_definition(
+    client: Client, marks: Applied, document: Document, begun: Future[Effect] | None
+) -> Effect:
     """Return the effect that `apply --prune` would have on a definition."""
     plan = partial(_send, client, Ops.plan_definition, marks, document, _offered(marks, document))
     try:
-        effect = plan()
+        effect = _if_accepted(begun) or plan()
     except Conflict as conflict:  # another of the files may be about to resolve it
         remedy = conflict.remedy.replace("\n", " ")
         warn_about(document, Notice("taken_name", conflict.message, remedy))
@@ -148,11 +172,23 @@ def _send(
     *,
     ignores_project: bool = False,
 ) -> Effect:
+    asked = _request(endpoint, marks, document, replace, ignores_project=ignores_project)
+    effect: Effect = client.call(asked)
+    return effect
+
+
+def _request(
+    endpoint: Endpoint,
+    marks: Applied,
+    document: Document,
+    replace: list[str],
+    *,
+    ignores_project: bool = False,
+) -> Operation[Effect]:
     name, owner = values_of(document)["name"], marks.owner_query(document)
     asked = endpoint(name, body=document.text, replace=replace, **owner)
     claim = marks.claim_for(document)._replace(adopts=ignores_project)
-    effect: Effect = client.call(asked.with_headers(project_headers(claim)))
-    return effect
+    return asked.with_headers(project_headers(claim))
 
 
 def _note_owner(marks: Applied, document: Document, effect: Effect) -> None:

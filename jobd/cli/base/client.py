@@ -6,7 +6,7 @@ import json
 import os
 from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from actors.errors import AskTimeout, JobdError, NoQuorum, NotFound, Unavailable
 from actors.model.notice import Notice
@@ -21,6 +21,9 @@ from jobd.client.retry import Patience, Retry
 from jobd.client.runner import Runner
 from jobd.client.troubles import Troubles
 from jobd.discovery.choice import Found
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future
 
 T = TypeVar("T")
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
@@ -45,11 +48,19 @@ class Client(Runner):
 
     def call(self, asked: Operation[T]) -> T:
         """Perform an operation."""
-        if self.origin_headers and asked.request.operation in _WITH_ORIGIN:
-            asked = asked.with_headers(self.origin_headers)
-            if asked.request.operation in _SUBMITS:
-                asked = _remembered(asked)
-        return with_node_answered(super().call, asked)
+        return with_node_answered(super().call, self._with_origin(asked))
+
+    def begin(self, asked: Operation[T]) -> Future[T]:
+        """Perform an operation in the background. A node's question is then an error."""
+        from jobd.files.transfer import in_thread
+
+        return in_thread(super().call, self._with_origin(asked))
+
+    def _with_origin(self, asked: Operation[T]) -> Operation[T]:
+        if not self.origin_headers or asked.request.operation not in _WITH_ORIGIN:
+            return asked
+        asked = asked.with_headers(self.origin_headers)
+        return _remembered(asked) if asked.request.operation in _SUBMITS else asked
 
     @property
     def url(self) -> str:

@@ -61,6 +61,7 @@ class Session:
         self.data = given.data
         self.is_dry_run = False  # whether the command must leave the cluster as it is
         self.unsent_sets: dict[str, Prepared] = {}  # those of a dry run, by their digests
+        self.sent_sets: dict[str, bytes] = {}  # the times of the uploaded sets, by their digests
         self.needs_quorum = True  # or else a node that is cut off may resolve names
         self.inherits_code = False  # whether a spec's `code` is that of a resumed job
         self.resumed = ""  # the id of the job that the spec resumes

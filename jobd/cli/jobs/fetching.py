@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from actors.core.text.artifact_paths import all_as_collected
 from actors.core.text.sizes import size_text
@@ -32,6 +32,14 @@ if TYPE_CHECKING:
     from jobd.files.outcomes import Downloaded
 
 
+class Fetched(NamedTuple):
+    """The result of a download, a way to view its files, and the job unless its record is gone."""
+
+    done: Downloaded
+    step: Advice | None
+    job: dict[str, Any] | None
+
+
 def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) -> Arrival | None:
     """Download the paths of `--get` and the changes to relative volumes from a finished job."""
     if before is None or not _may_have_artifacts(job):
@@ -39,7 +47,8 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
     changes = {f"{glob.escape(volume)}/**": volume for volume in before.volumes}
     try:
         with staying_for_artifacts(job["id"]), collecting_facts() as facts:
-            done, step = fetch(client, job["id"], [*before.paths, *changes], Path(), before=before)
+            paths = [*before.paths, *changes]
+            done, step, detail = fetch(client, job["id"], paths, Path(), before=before)
     except JobdError as error:
         if job["state"] != "succeeded" and of_error(error) == NOT_FOUND:
             return Arrival(unmatched=before.paths)
@@ -57,7 +66,7 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
         names.append(f"the changes to {'this folder' if '.' in changed else some_of(changed)}")
     arrived = _arrived(done, names, has_succeeded=job["state"] == "succeeded")
     unmatched = [path for path in done.unmatched if path not in changes]  # there needn't be any
-    return Arrival(joined(arrived, *sentences, by=" "), unmatched, step)
+    return Arrival(joined(arrived, *sentences, by=" "), unmatched, step, job=detail)
 
 
 def _may_have_artifacts(job: dict[str, Any]) -> bool:
@@ -111,8 +120,8 @@ def fetch(
     before: Before | None = None,
     running: tuple[LiveFiles, list[str]] | None = None,
     **source: Any,
-) -> tuple[Downloaded, Advice | None]:
-    """Download a job's files, and return the result with a way to view them."""
+) -> Fetched:
+    """Download a job's files."""
     from jobd.cli.base.transfers import transferring
     from jobd.cli.jobs.outdated_download import edits_since_sending, warn_of_edits
     from jobd.client.job_download import JobDownload
@@ -138,6 +147,7 @@ def fetch(
     if edited and done.files and not was_here:
         warn_of_edits(edited)
     if not (events := list(filter(is_event_file, wanted.written))):
-        return done, None
+        return Fetched(done, None, wanted.job)
     logs = folder / posixpath.commonpath(list(map(posixpath.dirname, events)))
-    return done, Advice("To open TensorBoard:", f"tensorboard --logdir {shlex.quote(str(logs))}")
+    step = Advice("To open TensorBoard:", f"tensorboard --logdir {shlex.quote(str(logs))}")
+    return Fetched(done, step, wanted.job)

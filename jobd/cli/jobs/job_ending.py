@@ -36,6 +36,7 @@ class Arrival(NamedTuple):
     unmatched: Sequence[str] = ()
     step: Advice | None = None
     error: JobdError | None = None
+    job: dict[str, Any] | None = None  # with all its fields
 
 
 class Stay(NamedTuple):
@@ -54,11 +55,13 @@ def end_job(client: Client, ended: dict[str, Any], stay: Stay | None = None) -> 
     end_open_line()
     stay = stay or Stay()
     with without_waiting():  # the exit code matters more than any advice
-        write_ending(_ending(client, _detailed(client, ended), stay))
+        write_ending(_ending(client, _detailed(client, ended, stay), stay))
     return failure.of_job(ended) or (failure.NOT_FOUND if stay.lacks_output else 0)
 
 
-def _detailed(client: Client, ended: dict[str, Any]) -> dict[str, Any]:
+def _detailed(client: Client, ended: dict[str, Any], stay: Stay) -> dict[str, Any]:
+    if stay.arrival and stay.arrival.job:
+        return stay.arrival.job | ended
     with suppress(JobdError):
         if "spec" not in ended:  # the end of a log has only the fields of a list
             return dict(client.call(Ops.get_job(ended["id"]))) | ended

@@ -240,7 +240,7 @@ def download(
         note("jobctl: the running attempt has no such artifacts yet in its working directory")
         running = None  # an earlier attempt may have left them
     with collecting_facts() as facts:
-        done, step = fetch(
+        done, step, _ = fetch(
             session.client,
             job_id,
             paths,

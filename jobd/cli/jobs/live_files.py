@@ -30,8 +30,9 @@ from actors.model.job_files import FileSource
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.client.endpoints import Ops
-from jobd.client.job_download import TaskFiles, incomplete_download, skipped_file
+from jobd.client.job_download import incomplete_download, skipped_file
 from jobd.client.lasting_folder import has_lasting_folder
+from jobd.client.task_chunks import TaskFiles
 from jobd.files.transfer import Progress, in_thread
 from jobd.notices import ignoring, report
 

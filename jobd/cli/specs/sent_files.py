@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -18,6 +18,7 @@ from jobd.cli.base.remarks import is_watched
 from jobd.cli.base.session import Session
 from jobd.cli.base.transfers import transferring
 from jobd.cli.specs.file_notes import note_files
+from jobd.cli.specs.postponing import after_uploads, is_postponing
 from jobd.client.transfers import SetUploads, earlier_jobs
 from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.doubtful_files import InDoubt
@@ -26,10 +27,12 @@ from jobd.files.local_paths import has_local_paths
 from jobd.files.origin import origin_of, sending_folder
 from jobd.files.sizes import files_text
 from jobd.files.sources import Prepared, Source, prepare
+from jobd.files.transfer import Progress, in_thread
 from jobd.files.upload import upload
 from jobd.notices import collecting_facts, ignoring, report_once
 
 _COLUMNS: Final = 100
+_BACKGROUND_BYTES: Final = 1024 * 1024
 
 
 class _Upload(NamedTuple):
@@ -70,7 +73,7 @@ def _with_sets(session: Session, spec: Any, start: Path) -> Any:
                 session.before.versions if session.before else {},
             )
             sent = with_all_sets(spec, start, earlier_jobs(sender.call, session.resumed), sender)
-        _report(uploads, list(dict.fromkeys(facts)), is_dry_run=session.is_dry_run)
+        after_uploads(partial(_report, uploads, facts, is_dry_run=session.is_dry_run))
     return sent
 
 
@@ -86,23 +89,42 @@ def _note_origin(session: Session, folder: Path) -> None:
 
 
 def _send(session: Session, uploads: list[_Upload], source: Source) -> str:
-    sent_bytes = 0
     with transferring(source.written) as progress:
         prepared = prepare(source, progress)
-        if session.is_dry_run:
-            session.unsent_sets[prepared.packed.summary.digest] = prepared
-        else:
-            sent_bytes = upload(SetUploads(session.client.persist), prepared, progress)
-    if not (source.has_only_folders or source.is_bookkeeping):
-        summary = prepared.packed.summary
-        uploads.append(_Upload(prepared, sent_bytes, summary.files, summary.size_bytes))
-        for notice in prepared.notices:
-            report_once(notice)
-    return prepared.packed.summary.digest
+        await_upload = _begin_upload(session, prepared, progress)
+    summary = prepared.packed.summary
+
+    def conclude() -> None:
+        with transferring(source.written):
+            sent_bytes = await_upload()
+        if not (source.has_only_folders or source.is_bookkeeping):
+            uploads.append(_Upload(prepared, sent_bytes, summary.files, summary.size_bytes))
+            for notice in prepared.notices:
+                report_once(notice)
+
+    after_uploads(conclude)
+    return summary.digest
+
+
+def _begin_upload(session: Session, prepared: Prepared, progress: Progress) -> Callable[[], int]:
+    """Upload a set, and return a function that waits for the number of bytes that were sent."""
+    summary, sent_bytes = prepared.packed.summary, 0
+    if session.is_dry_run:
+        session.unsent_sets[summary.digest] = prepared
+    elif session.sent_sets.get(summary.digest) != prepared.times:
+        port = SetUploads(session.client.persist)
+        # Temporary files are about to be deleted, and large files deserve a line of progress.
+        is_light = not prepared.source.is_temporary and summary.size_bytes <= _BACKGROUND_BYTES
+        if is_light and is_postponing():
+            return in_thread(upload, port, prepared).result
+        sent_bytes = upload(port, prepared, progress)
+        session.sent_sets[summary.digest] = prepared.times
+    return lambda: sent_bytes
 
 
 def _report(uploads: list[_Upload], facts: list[str], *, is_dry_run: bool) -> None:
     """Print a summary on a terminal, and otherwise a line for each source that has any news."""
+    facts = list(dict.fromkeys(facts))
     if uploads and is_watched() and not is_dry_run:
         omissions = [text for sent in uploads for text in sent.prepared.omissions()]
         if parts := [*_outcome(uploads, is_dry_run=False), *facts, *omissions]:

@@ -141,10 +141,13 @@ class Download:
         """Return False if a link of yours has taken the place of a folder around a path."""
         return not self._present.obstacle(FileEntry(path.rpartition("/")[0], "directory"))
 
+    def missing_pieces(self) -> list[Piece]:
+        """Return the chunks that writing needs, in its order."""
+        return [piece for entry in self._entries for piece in self._present.missing_pieces(entry)]
+
     def write(self, progress: Progress | None = None) -> Downloaded:
         """Write the files, which may add to `notices`. Raises as `unpack` does."""
-        entries, present = self._entries, self._present
-        missing = [piece for entry in entries for piece in present.missing_pieces(entry)]
+        entries, present, missing = self._entries, self._present, self.missing_pieces()
         total = sum(size_bytes for _, size_bytes in missing)
         chunks = fetch_chunks(self._read_chunks, missing)
         skipped: list[str] = []
@@ -206,9 +209,14 @@ def write_replanning(
 
 def fetch_listing(read_chunks: ReadChunks, digest: str) -> list[FileEntry]:
     """Return the entries of a set. Raises Corrupt, InvalidInput."""
+    return read_listing(digest, listing_chunks(read_chunks, digest).__getitem__)
+
+
+def listing_chunks(read_chunks: ReadChunks, digest: str) -> dict[str, bytes]:
+    """Return the root and the pages of a set. Raises Corrupt, InvalidInput."""
     chunks = dict(_read(read_chunks, [digest]))
     chunks.update(fetch_chunks(read_chunks, read_root(digest, chunks[digest]).pages))
-    return read_listing(digest, chunks.__getitem__)
+    return chunks
 
 
 def next_chunk(chunks: Iterator[Chunk], digest: str) -> bytes:

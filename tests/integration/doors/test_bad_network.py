@@ -20,7 +20,7 @@ from tests.support.forking.commands import forked
 pytestmark = [pytest.mark.shares_node, pytest.mark.sampled]
 
 UPLOAD, SUBMIT, FOLLOW = b"POST /api/v1/filesets", b"POST /api/v1/jobs ", b"/logs/stream"
-RESULTS, JOB, DOWNLOAD = b"/results", b"GET /api/v1/jobs/", b"/chunks?task"
+RESULTS, JOB, DOWNLOAD = b"/results?", b"GET /api/v1/jobs/", b"/results/chunks"
 # With these settings, every outage is longer than the usual patience.
 HASTY = """
 import jobd.cli.base.client as client, jobd.client.retry as retry
@@ -156,7 +156,7 @@ def test_the_library_outlasts_an_outage_in_every_phase(
     url, marks = node.url, [UPLOAD, SUBMIT, FOLLOW, DOWNLOAD]
     if transport == "zeromq":
         url = f"//{cluster_of(node)}"
-        marks = [b"add_chunks", b"submit_job", b"stream_logs", b"read_job_chunks"]
+        marks = [b"send_file_set", b"submit_job", b"stream_logs", b"read_result_chunks"]
     elif fault == "silence":
         monkeypatch.setattr("jobd.client.retry.HURRY_S", 2)
         monkeypatch.setattr("jobd.transport.http_connection.STREAM_SILENCE_S", 2)

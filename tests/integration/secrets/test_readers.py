@@ -82,7 +82,7 @@ def test_the_files_of_a_job_with_secrets_are_withheld_from_a_reader(node):
         digest = node.call("GET", f"/jobs/{job_id}/results")["items"][0]["set"]
         chunks = json.dumps({"digests": [digest]}).encode()
         paths = dict.fromkeys(("output", "outcome", "artifacts/output", "files/run.log", "archive"))
-        asked = (paths | {"chunks": chunks}).items()
+        asked = (paths | {"chunks": chunks, "results/chunks": b'{"tasks": [{"task": 0}]}'}).items()
         return {fetch(client, f"/jobs/{job_id}/{path}", body)[0] for path, body in asked}
 
     assert statuses(reader, secret) == {403}

@@ -95,7 +95,7 @@ hold_job keep_job mark_job_seen mark_run_seen release_job start_job_next unkeep_
 pause_schedule pause_trigger resume_schedule resume_trigger
 cordon_node drain_node pause_gpus resume_gpus uncordon_node
 compare_workspace get_folder_archive list_folder_files open_job_folder read_folder_chunks
-add_chunks get_listing_chunk put_file_set put_file_times upload_archive
+add_chunks get_listing_chunk put_file_set put_file_times send_file_set upload_archive
 offer_chunks push_chunks read_dataset_chunks
 delete_value emit_event put_value
 commit_batch commit_offsets delete_group delete_topic join_group leave_group produce_batch

@@ -27,6 +27,7 @@ OPEN = {
     "get_session": "token",
     "list_nodes": "token",
     "put_file_set": "upload",
+    "send_file_set": "upload",
     "add_chunks": "upload",
     "get_pipeline": "pipeline",
     "trigger_pipeline": "pipeline",
@@ -55,6 +56,7 @@ OPEN = {
     "get_job_file": "job",
     "get_job_archive": "job",
     "read_job_chunks": "job",
+    "read_result_chunks": "job",
     "get_server": "trigger",
     "forward_server": "trigger",
     "get_at_server": "trigger",
@@ -63,7 +65,10 @@ OPEN = {
     "patch_at_server": "trigger",
     "delete_at_server": "trigger",
 }
-BODIES = {"read_job_chunks": b'{"digests": ["%s"]}' % (b"0" * 64)}
+BODIES = {
+    "read_job_chunks": b'{"digests": ["%s"]}' % (b"0" * 64),
+    "read_result_chunks": b'{"tasks": [{"task": 0}]}',
+}
 PATHS = {route.operation: path for path, route in route_table()}
 GUARDED = [route for _, route in route_table() if route.scope != "public"]
 

@@ -37,7 +37,8 @@ WITHOUT_CLIENT = {
 }
 ONLY_IN_LIBRARY = {
     "shared transfers": "add_chunks put_file_set get_listing_chunk open_job_folder "
-    "put_dataset put_file_times read_dataset_chunks read_folder_chunks read_job_chunks",
+    "put_dataset put_file_times read_dataset_chunks read_folder_chunks read_job_chunks "
+    "read_result_chunks send_file_set",
     "for the Python in which jobctl deploys": "deploy_app put_app",
     "shared with jobctl": "compare_workspace get_deploy put_workspace roll_back_app "
     "stream_log_pages",

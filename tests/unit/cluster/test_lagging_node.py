@@ -528,6 +528,16 @@ async def put_file_set(a: Node, b: Node) -> None:
 
 
 @case
+async def send_file_set(a: Node, b: Node) -> None:
+    votes_alone(b)
+    summary, chunks = build_listing([])
+    await b.ask("send_file_set", bundle(chunks.items()), digest=summary.digest)
+    a.order.add(Txn((), ((keys.file_set(summary.digest), None),)))
+    assert (await b.ask("send_file_set", b"", digest=summary.digest)).value.state == "stored"
+    assert seen(a, keys.file_set(summary.digest)).holders == (b.name,)
+
+
+@case
 async def add_chunks(a: Node, b: Node) -> None:
     votes_alone(b)
     summary, chunks = build_listing([])

@@ -18,6 +18,7 @@ from actors.core.disk.ports import DiskUsage
 from actors.core.files import references
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.times import encode_times
 from actors.core.store.txn import Txn
 from actors.errors import (
     Cancelled,
@@ -101,6 +102,29 @@ async def test_a_set_can_be_named_only_once_it_is_stored(make):
             node.refer(packed.summary.digest)
         await node.upload(packed)
         node.refer(packed.summary.digest)
+
+
+@on_loop
+async def test_a_first_request_stores_only_what_its_set_lacks():
+    async with cluster(1) as (node,):
+        packed = Packed([FileEntry("a", "file", 1, (digest_of(b"x"),))], [], {})
+        own = [(digest_of(b"x"), b"x"), *packed.listing.items()]
+
+        async def send(times):
+            body = bundle([*own, *((digest_of(data), data) for data in (b"stray", times))])
+            query = (("times", digest_of(times)),)
+            asked = node.ask("send_file_set", body, digest=packed.summary.digest, query=query)
+            return (await asked).value
+
+        state = await send(times := encode_times([5]))
+        assert (state.state, state.times) == ("stored", digest_of(times))
+        assert state.added_bytes == len(bundle(own))
+        assert (await send(encode_times([6]))).added_bytes == 0
+        assert (await node.files.sent_entries(state.set))[0].modified_ns == 6
+        with pytest.raises(NotFound):
+            node.files.store.read(digest_of(b"stray"))
+        with pytest.raises(TooLarge, match="FILE_TIMES_BYTES"):
+            await send(times.ljust(limits.FILE_TIMES_BYTES + 1))
 
 
 @on_loop

@@ -13,6 +13,8 @@ import pytest
 import jobd
 from actors import limits
 from actors.core.files.bundle import bundle
+from actors.core.files.listing import digest_of
+from actors.core.files.times import encode_times
 from actors.folders.packing import pack, walk
 from jobd.client import Client
 from tests.integration.node_process import Refused, until
@@ -241,3 +243,18 @@ def test_a_failed_call_leads_to_its_retry_and_never_outlives_it(site) -> None:
         site.run(send_file(site, b"c"))
     site.pass_time(3600)
     assert {failed, retry, unretried} & set(site.stored("job")) == {unretried}
+
+
+def test_a_first_request_with_chunks_proves_only_those_chunks(site) -> None:
+    """A token must not get at a stored file by naming its digest."""
+    site.upload(b"his", b"mine", token=site.token)
+    packed = site.packed(b"his", b"mine")
+    path = f"/filesets/{packed.summary.digest}/send"
+    chunks = [*packed.listing.items(), (digest_of(b"mine"), b"mine")]
+    state = site.call("POST", path, bundle(chunks), token=site.narrow)
+    assert (state["state"], state["missing"]) == ("incomplete", [digest_of(b"his")])
+    times = encode_times([1, 2])
+    rest = bundle((digest_of(data), data) for data in (b"his", times))
+    state = site.call("POST", f"{path}?times={digest_of(times)}", rest, token=site.narrow)
+    assert state["state"] == "stored"
+    assert site.call("PUT", path.removesuffix("/send"))["times"] == ""

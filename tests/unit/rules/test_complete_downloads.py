@@ -8,7 +8,8 @@ import pytest
 
 from actors.errors import Forbidden
 from actors.model.codec import SCHEMA
-from jobd.client.job_download import JobDownload, TaskFiles
+from jobd.client.job_download import JobDownload
+from jobd.client.task_chunks import TaskFiles
 from jobd.files.downloads.received import Received
 from tests.support.tables import table
 from tests.unit.http.members import hears
