@@ -34,8 +34,8 @@ def test_the_rules_fit_on_one_page() -> None:
     assert len(exceptions) <= 3, "Word the rule so that it holds."
 
 
-def test_the_manual_has_at_most_50_000_words() -> None:
-    assert words_in(*MANUAL) <= 50_000, TOO_LONG
+def test_the_manual_has_at_most_45_000_words() -> None:
+    assert words_in(*MANUAL) <= 45_000, TOO_LONG
 
 
 def test_the_hand_written_reference_has_at_most_57_595_words() -> None:
