@@ -1,8 +1,11 @@
 """The CPU time of a fan-out of shell lines in JobD, HyperQueue, Pueue and `xargs`.
 
-Run: scripts/bench fan_out [PEER...] [--lines N] [--rounds N], as root and with micromamba.
-HyperQueue listens on all addresses, so the systems run in a network namespace that has only
-loopback. docs/reference/performance.md has the method.
+Run: scripts/bench fan_out [SYSTEM...] [--lines N] [--rounds N]. JobD is compared with the systems
+that you name, or else with all. `files` is JobD too, but each of its tasks runs a sent script and
+leaves a small artifact. docs/reference/performance.md has the method.
+
+HyperQueue and Pueue need root, and Pueue needs micromamba. HyperQueue listens on all addresses, so
+a run with either of them takes place in a network namespace that has only loopback.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ import argparse
 import json
 import os
 import sys
+import tempfile
 from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from functools import partial
@@ -35,7 +39,7 @@ _INSTALL: Final[dict[str, Callable[[], object]]] = {
     "Pueue": partial(conda_package, "pueue", "4.0.3"),
 }
 # Pueue starts tasks only every 0.3 s, and saves all tasks at each change, so fewer lines favor it.
-_LINES_DIVISOR: Final = {"Pueue": 10}
+_LINES_DIVISOR: Final = {"files": 10, "Pueue": 10}
 
 
 def _client(
@@ -48,10 +52,10 @@ def _client(
     return site.enter_context(driver(command, site.environment, servers))
 
 
-def _jobd(site: Site) -> Driver:
+def _jobd(site: Site, name: str) -> Driver:
     node = site.enter_context(running(site.directory / "n", f"--slots={AT_ONCE}"))
     site.environment |= {"JOBD_DATA": str(node.data), "JOBD_TOKEN": node.token}
-    client = _client(site, "JobD", partial(processes_of, node))
+    client = _client(site, name, partial(processes_of, node))
     return client._replace(delay_s=_DELAY_S, record=partial(record_history, node))
 
 
@@ -72,12 +76,13 @@ def _pueue(site: Site) -> Driver:
 
 
 _SYSTEMS: Final[dict[str, Callable[[Site], Driver]]] = {
-    "JobD": _jobd,
+    "JobD": partial(_jobd, name="JobD"),
+    "files": partial(_jobd, name="files"),
     "xargs": partial(_client, name="xargs"),
     "HyperQueue": _hyperqueue,
     "Pueue": _pueue,
 }
-_PEERS: Final = [name for name in _SYSTEMS if name != "JobD"]
+_OTHERS: Final = [name for name in _SYSTEMS if name != "JobD"]
 
 
 def _round(client: Driver, ledger: Path, lines: int) -> Cost:
@@ -87,11 +92,10 @@ def _round(client: Driver, ledger: Path, lines: int) -> Cost:
     return cost
 
 
-def _compare(directory: Path, peers: list[str], asked: argparse.Namespace) -> None:
-    check_inside()
+def _compare(directory: Path, others: list[str], asked: argparse.Namespace) -> None:
     report, rounds = Report("fan_out", directory), {}
     with ExitStack() as stack:
-        for name in ("JobD", *peers):
+        for name in ("JobD", *others):
             site = stack.enter_context(Site(directory / name))
             run = partial(_round, _SYSTEMS[name](site), site.ledger)
             run(2 * AT_ONCE)  # until all of its processes have started
@@ -102,30 +106,36 @@ def _compare(directory: Path, peers: list[str], asked: argparse.Namespace) -> No
         each_ms, wall_s = [one.cpu_s * 1e3 for one in own], median(one.wall_s for one in own)
         found[name] = median(each_ms)
         report.add(f"line: {name}", found[name], "ms", rounds=each_ms, per_s=1 / wall_s)
-    for peer in peers:  # in a very short round, a figure can be zero
-        ratio = found["JobD"] / max(found[peer], 1e-9)
-        report.add(f"line: JobD / {peer}", ratio, "x", at_most=_GOALS.get(peer))
+    for name in others:
+        ours, theirs = (name, "JobD") if name == "files" else ("JobD", name)
+        ratio = found[ours] / max(found[theirs], 1e-9)  # in a very short round, it can be zero
+        report.add(f"line: {ours} / {theirs}", ratio, "x", at_most=_GOALS.get(name))
     report.keep()
 
 
 def main() -> None:
-    """Install the peers, and run this program again inside the namespaces."""
+    """Compare the systems. For peers, install them and run again inside the namespaces."""
     parser = argparse.ArgumentParser(prog="scripts/bench fan_out", description=__doc__)
-    parser.add_argument("peers", nargs="*", metavar="PEER", help=f"of {', '.join(_PEERS)}")
+    parser.add_argument("systems", nargs="*", metavar="SYSTEM", help=f"of {', '.join(_OTHERS)}")
     parser.add_argument("--lines", type=int, default=5000)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--dir", help="where the data lies; its disk is what is measured")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
     asked = parser.parse_args()
-    peers = asked.peers or _PEERS
-    if set(peers) - set(_PEERS):
-        parser.error(f"peers are {', '.join(_PEERS)}")
+    others = asked.systems or _OTHERS
+    if set(others) - set(_OTHERS):
+        parser.error(f"systems are {', '.join(_OTHERS)}")
     if asked.inside:
-        _compare(asked.inside.resolve(), peers, asked)
+        check_inside()
+        _compare(asked.inside.resolve(), others, asked)
+        return
+    if not (peers := _INSTALL.keys() & others):
+        with tempfile.TemporaryDirectory(dir=asked.dir) as directory:
+            _compare(Path(directory).resolve(), others, asked)
         return
     if os.geteuid() != 0:
         sys.exit("Run this benchmark as root, which the namespaces need.")
-    for peer in _INSTALL.keys() & peers:
+    for peer in peers:
         _INSTALL[peer]()
     run_inside(__spec__.name, asked.dir)
 

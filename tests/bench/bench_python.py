@@ -1,6 +1,6 @@
 """The CPU time of Python functions, beside Celery, Dramatiq, DBOS and joblib.
 
-Run: scripts/bench python [PART...]. By default, all parts with a goal run. A figure is the CPU time
+Run: scripts/bench python [PART...]. By default, all comparisons run. A figure is the CPU time
 for one call in all processes, including the client, as the median of alternating rounds. In
 `calls`, `django`, `torch` and `commands`, the node's retention is full.
 docs/reference/performance.md describes the method.
@@ -58,6 +58,7 @@ def memory(bench: Bench) -> None:
 
 _COMPARISONS: Final[dict[str, Callable[[Bench], None]]] = {
     "calls": calls.calls,
+    "alternatives": calls.alternatives,
     "by-name": calls.by_name,
     "django": calls.django,
     "torch": calls.torch,

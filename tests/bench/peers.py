@@ -105,8 +105,9 @@ def peers(
     names: Sequence[str] = PEERS,
     durabilities: Iterable[str] = DURABILITY,
     variables: Mapping[str, str] | None = None,
+    options: Sequence[str] = (),
 ) -> Iterator[dict[str, Peer]]:
-    """Run each peer and its client over a Redis of each durability."""
+    """Run each peer over a Redis of each durability, and its client with these `options`."""
     python = peer_python()
     with ExitStack() as stack:
         found: dict[str, Peer] = {}
@@ -116,7 +117,8 @@ def peers(
                 socket, redis = stack.enter_context(redis_server(place, durability))
                 peer = Peer(name, python, socket, (redis,), variables or {})
                 pid = stack.enter_context(worker(peer, place / "worker.log", workers))
-                command, pids = [python, "-m", "tests.bench.peer.drive", name, ""], (redis, pid)
+                command = [python, "-m", "tests.bench.peer.drive", name, "", *options]
+                pids = (redis, pid)
                 client = stack.enter_context(
                     driver(command, peer.environment(), partial(tuple, pids))
                 )

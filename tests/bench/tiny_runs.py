@@ -38,7 +38,7 @@ TINY_RUNS = {
     "nodes": "3",
     "orchestrators": "--rounds 1 --seconds 0.1 --jobs 8 --rest 0",
     "pools": "--jobs 500 --kills 0",
-    "python": "calls modules map --rounds 1 --calls 32 --items 100",
+    "python": "calls alternatives modules map --rounds 1 --calls 32 --items 100",
     "rates": "--max 2 --per 1 --windows 2",
     "reads": "--jobs 300 --rounds 1",
     "regressions": "--pairs 1 --rounds 1 --queued 500",

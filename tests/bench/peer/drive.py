@@ -1,8 +1,8 @@
 """A client that uses its system's own library, and fetches and checks every result.
 
-Run: python -m tests.bench.peer.drive SYSTEM TASK. For each count on stdin, it makes that many calls
-and prints a `Timing`. TASK is a module whose `work(value)` returns `value + 1`. The peers read
-its name from PEER_TASK instead.
+Run: python -m tests.bench.peer.drive SYSTEM TASK [--alone]. For each count on stdin, it makes that
+many calls and prints a `Timing`. TASK is a module whose `work(value)` returns `value + 1`. The
+peers read its name from PEER_TASK instead. With `--alone`, it makes one call at a time.
 """
 
 from __future__ import annotations
@@ -46,6 +46,14 @@ def calls(submit: Submit, count: int) -> Timing:
     return Timing(time.perf_counter() - began, cpu_s[1] - cpu_s[0])
 
 
+def _lone_calls(submit: Submit, count: int) -> Timing:
+    """Wait for the result of each call before the next one, as a loop or a web request does."""
+    began = time.perf_counter()
+    for value in range(count):
+        assert (result := submit(value)()) == value + 1, result
+    return Timing(time.perf_counter() - began)
+
+
 def jobs_of(client: Any, spec: dict[str, Any]) -> Submit:
     """Submit a spec to JobD. Success counts as the right result."""
 
@@ -75,10 +83,10 @@ def _whole(module: Any, count: int) -> Timing:
 
 
 if __name__ == "__main__":
-    system, task = sys.argv[1:]
-    is_own = system == "whole"
-    run = (
-        partial(_whole, import_module(task)) if is_own else partial(calls, _submitter(system, task))
-    )
+    system, task, *options = sys.argv[1:]
+    if system == "whole":
+        run = partial(_whole, import_module(task))
+    else:
+        run = partial(_lone_calls if "--alone" in options else calls, _submitter(system, task))
     for line in sys.stdin:
         print(*run(int(line)), flush=True)

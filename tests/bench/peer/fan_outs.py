@@ -12,6 +12,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -19,6 +20,7 @@ from tests.bench.peer.drive import Timing
 from tests.bench.peer.ledger_jobs import AT_ONCE, WAIT_S
 
 _Run = Callable[[str, int], None]  # takes a line with `{}` for its number, and the count
+_Keys = dict[str, list[str]]  # of a spec
 
 
 def _for_each(count: int, *arguments: str) -> None:
@@ -31,15 +33,26 @@ def _xargs() -> _Run:
     return lambda line, count: _for_each(count, f"-P{AT_ONCE}", "/bin/sh", "-c", line)
 
 
-def _jobd() -> _Run:
+def _as_argument(line: str) -> _Keys:
+    return {"args": ["-c", line]}
+
+
+def _as_script(line: str) -> _Keys:
+    """Each result is unique, or the node would store it only once."""
+    script = Path.home() / "task.sh"
+    script.write_text(f"{line}\necho $JOBD_JOB_ID $JOBD_TASK_INDEX >result.txt\n")
+    return {"args": [script.name], "files": [str(script)], "artifacts": ["result.txt"]}
+
+
+def _jobd(keys_for: Callable[[str], _Keys]) -> _Run:
     from jobd.client import Client
 
     client = Client()
 
     def run(line: str, count: int) -> None:
-        args = ["-c", line.replace("{}", "$JOBD_TASK_INDEX")]
-        spec = {"name": "lines", "type": "command", "cmd": "/bin/sh", "args": args, "tasks": count}
-        job = client.wait(client.submit(spec), timeout_s=WAIT_S)
+        spec = {"name": "lines", "type": "command", "cmd": "/bin/sh", "tasks": count}
+        keys = keys_for(line.replace("{}", "$JOBD_TASK_INDEX"))
+        job = client.wait(client.submit(spec | keys), timeout_s=WAIT_S)
         assert job.state == "succeeded", job
 
     return run
@@ -77,7 +90,13 @@ def _pueue() -> _Run:
     return run
 
 
-_SYSTEMS: Final = {"JobD": _jobd, "xargs": _xargs, "HyperQueue": _hyperqueue, "Pueue": _pueue}
+_SYSTEMS: Final[dict[str, Callable[[], _Run]]] = {
+    "JobD": partial(_jobd, _as_argument),
+    "files": partial(_jobd, _as_script),
+    "xargs": _xargs,
+    "HyperQueue": _hyperqueue,
+    "Pueue": _pueue,
+}
 
 
 def main() -> None:

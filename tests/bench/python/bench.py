@@ -64,15 +64,17 @@ class Bench(ExitStack):
         (self.project / f"{name}.py").write_text(code)
         return name
 
-    def jobd(self, task: str, system: str = "jobd", node: NodeProcess | None = None) -> Driver:
+    def jobd(
+        self, task: str, system: str = "jobd", *options: str, node: NodeProcess | None = None
+    ) -> Driver:
         """Start a client of JobD, with the arguments of `peer/drive.py`."""
         node = node or self.node
-        client = self.enter_context(self._client(task, system, node))
+        client = self.enter_context(self._client(node, system, task, *options))
         return client._replace(delay_s=_EVICTION_DELAY_S, record=partial(record_history, node))
 
     def full_jobd(self, task: str, system: str = "jobd") -> Driver:
         """Like `jobd`, but first fill the retention of the part's node with such jobs."""
-        with self._client(task, system, self.node) as client:
+        with self._client(self.node, system, task) as client:
             client.run(_WARM_UP_CALLS)
         fill(self.node)
         return self.jobd(task, system)
@@ -81,10 +83,10 @@ class Bench(ExitStack):
         """Start a program that needs no server."""
         return self.enter_context(driver(_drive("whole", task), self._environment(), tuple))
 
-    def peer(self, name: str, task: str) -> Driver:
+    def peer(self, name: str, task: str, *options: str) -> Driver:
         """Start Celery or Dramatiq, with a Redis that syncs every write."""
         variables = self._environment() | {"PEER_TASK": task}
-        started = peers(self._new_folder(), self.workers, [name], ["always"], variables)
+        started = peers(self._new_folder(), self.workers, [name], ["always"], variables, options)
         (peer,) = self.enter_context(started).values()
         assert peer.client is not None
         return peer.client
@@ -113,9 +115,9 @@ class Bench(ExitStack):
         """Report a ratio. In a very short round, a figure can be zero."""
         self.report.add(title, ours / max(theirs, 1e-9), "x", at_most=goal)
 
-    def _client(self, task: str, system: str, node: NodeProcess) -> AbstractContextManager[Driver]:
+    def _client(self, node: NodeProcess, *arguments: str) -> AbstractContextManager[Driver]:
         environment = self._environment() | _access(node)
-        return driver(_drive(system, task), environment, partial(processes_of, node))
+        return driver(_drive(*arguments), environment, partial(processes_of, node))
 
     def _environment(self) -> dict[str, str]:
         paths = (Path(__file__).parents[3], self.project, self.variables.get("PYTHONPATH"))
@@ -130,5 +132,5 @@ def _access(node: NodeProcess) -> dict[str, str]:
     return {"JOBD_DATA": str(node.data), "JOBD_TOKEN": node.token}
 
 
-def _drive(system: str, task: str) -> list[str]:
-    return [sys.executable, "-m", "tests.bench.peer.drive", system, task]
+def _drive(*arguments: str) -> list[str]:
+    return [sys.executable, "-m", "tests.bench.peer.drive", *arguments]

@@ -28,7 +28,7 @@ print(os.path.dirname(path))
 
 
 def calls(bench: Bench) -> None:
-    """An empty function with an argument and a result, in a module of 20 KiB."""
+    """An empty function in a module of 20 KiB, from 16 callers and then from a lone caller."""
     systems = {
         "JobD": bench.full_jobd(bench.module(for_jobd(_MODULE))),
         "JobD without reuse": bench.jobd(bench.module(for_jobd(_MODULE, "jobd.job"))),
@@ -36,8 +36,30 @@ def calls(bench: Bench) -> None:
         "Dramatiq": bench.peer("dramatiq", bench.module(_MODULE)),
     }
     found = bench.compare("empty call", systems, {"JobD without reuse": bench.asked.calls // 4})
-    bench.ratio("empty call: JobD / Celery", found["JobD"].cpu_s, found["Celery"].cpu_s, 1)
+    bench.ratio("empty call: JobD / Celery", found["JobD"].cpu_s, found["Celery"].cpu_s)
     bench.ratio("empty call: JobD / Dramatiq", found["JobD"].cpu_s, found["Dramatiq"].cpu_s)
+    alone = {
+        "JobD": bench.jobd(bench.module(for_jobd(_MODULE)), "jobd", "--alone"),
+        "Celery": bench.peer("celery", bench.module(_MODULE), "--alone"),
+    }
+    jobd, celery = bench.compare("lone call", alone).values()
+    bench.ratio("lone call: JobD / Celery", jobd.cpu_s, celery.cpu_s)
+
+
+def alternatives(bench: Bench) -> None:
+    """A loop over single calls, beside a `map` and loops over a warm class and an actor."""
+    systems = {
+        "single call": bench.jobd(bench.module(for_jobd(EMPTY)), "jobd", "--alone"),
+        "map": bench.jobd(bench.module(for_jobd(EMPTY) + MAP), "whole"),
+        "warm class": bench.jobd(bench.module(workloads.WARM_CLASS), "whole"),
+        "actor": bench.jobd(bench.module(workloads.ACTOR), "whole"),
+    }
+    counts = dict.fromkeys(("warm class", "actor"), 5 * bench.asked.calls)
+    found = bench.compare("loop", systems, counts | {"map": bench.asked.items})
+    single = found.pop("single call")
+    for name, cost in found.items():
+        bench.ratio(f"loop: single call / {name}", single.cpu_s, cost.cpu_s)
+        bench.ratio(f"loop: single call / {name}, elapsed", single.wall_s, cost.wall_s)
 
 
 def by_name(bench: Bench) -> None:
@@ -64,7 +86,7 @@ def django(bench: Bench) -> None:
         "Celery": bench.peer("celery", bench.module(setup + workloads.DJANGO)),
     }
     jobd, celery = bench.compare("Django task", systems).values()
-    bench.ratio("Django task: JobD / Celery", jobd.cpu_s, celery.cpu_s, 1)
+    bench.ratio("Django task: JobD / Celery", jobd.cpu_s, celery.cpu_s)
     bench.report.add("submit: JobD", jobd.submit_s * 1e3, "ms")
     bench.report.add("submit: Celery", celery.submit_s * 1e3, "ms")
     bench.ratio("submit: JobD / Celery", jobd.submit_s, celery.submit_s, 1)
@@ -82,7 +104,7 @@ def torch(bench: Bench) -> None:
         "Celery": bench.peer("celery", bench.module(TORCH)),
     }
     jobd, celery = bench.compare("PyTorch call", systems).values()
-    bench.ratio("PyTorch call: JobD / Celery", jobd.cpu_s, celery.cpu_s, 1)
+    bench.ratio("PyTorch call: JobD / Celery", jobd.cpu_s, celery.cpu_s)
 
 
 def embed(bench: Bench) -> None:

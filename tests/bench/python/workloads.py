@@ -68,6 +68,41 @@ MAP: Final = """
 def run_all(count):
     return work.map(range(count))
 """
+WARM_CLASS: Final = """
+from functools import cache
+
+import jobd
+
+@jobd.server
+class Worker(jobd.Server):
+    @jobd.method
+    def work(self, value: int) -> int:
+        return value + 1
+
+@cache
+def worker():
+    return Worker.deploy()
+
+def run_all(count):
+    return [worker().work(value) for value in range(count)]
+"""
+ACTOR: Final = """
+from functools import cache
+
+import actors
+
+@actors.remote(num_cpus=1)  # which makes it a job
+class Worker:
+    def work(self, value: int) -> int:
+        return value + 1
+
+@cache
+def worker():
+    return Worker.remote()
+
+def run_all(count):
+    return [actors.get(worker().work.remote(value)) for value in range(count)]
+"""
 _JOBLIB: Final = """
 from joblib import Parallel, delayed
 from joblib.externals.loky import get_reusable_executor

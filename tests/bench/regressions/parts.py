@@ -73,7 +73,14 @@ def _python(side: Side) -> Iterator[Figures]:
     side.client("drive", "jobd", "tasks").run(1)
     fill(node)
     yield from _costs(side, "empty call", side.client("drive", "jobd", "tasks"), 48)
+    yield from _costs(side, "lone call", side.client("drive", "jobd", "tasks", "--alone"), 20)
     yield from _costs(side, "true", side.client("drive", "jobd-command", TRUE["cmd"]), 48)
+
+
+def _fan_out(side: Side) -> Iterator[Figures]:
+    side.node()
+    client = side.client("fan_outs", "files", str(side.directory / "ledger"))
+    yield from _costs(side, "task with files", client, 64)
 
 
 def _nodes(side: Side) -> Iterator[Figures]:
@@ -130,6 +137,7 @@ PARTS: Final[dict[str, Part]] = {
     "orchestrators": _orchestrators,
     "start": _start,
     "python": _python,
+    "fan_out": _fan_out,
     "nodes": _nodes,
     "restart": _restart,
     "streams": _streams,
