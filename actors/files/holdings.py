@@ -8,7 +8,15 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Sequence,
+)
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from typing import Any, Final, Literal, NamedTuple, TypeVar
@@ -18,9 +26,9 @@ from actors.core.cluster.node_names import name_of
 from actors.core.cluster.peers import Peers
 from actors.core.files import holders
 from actors.core.files.bundle import Chunk
-from actors.core.files.listing import Summary
+from actors.core.files.listing import FileEntry, Summary
 from actors.core.files.originals import is_cache
-from actors.core.files.port import ChunkStore, ChunkUsage
+from actors.core.files.port import ChunkStore, ChunkUsage, Missing
 from actors.core.retention.future_work import backup_worker, is_backed_up_by
 from actors.core.retention.room import DeletionRules
 from actors.core.store.txn import Committed, Txn
@@ -28,7 +36,7 @@ from actors.core.store.view import View
 from actors.core.text.sizes import size_text
 from actors.core.worth import Result, Worth, for_room, in_order, worth_of
 from actors.errors import AskTimeout, Busy, ReadOnly, TooLarge
-from actors.files.threads import FileThreads
+from actors.files.threads import FileThreads, Worker
 from actors.model.keeping import Reason
 from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn
@@ -38,6 +46,7 @@ T = TypeVar("T")
 Guard = Callable[[Txn], Txn]  # adds checks of the uploader's token, or raises if that has ended
 _PAUSE_S: Final = 0.05
 _SWEEP_EVERY: Final = 64  # evicted sets
+_NEW_SET: Final = "0" * 64  # stands for a set whose digest isn't known yet
 
 
 class _Refusal(NamedTuple):
@@ -93,6 +102,15 @@ class Holdings:
         """Keep the chunks of a set for a while. Raises Busy, ReadOnly."""
         await self._threads.run(self._store.pin, digest, self._now_ms())
 
+    async def missing(self, digest: str) -> Missing:
+        """Pin a set, and return what it lacks. Raises InvalidInput, TooLarge, Busy, ReadOnly."""
+
+        def look(now_ms: int) -> Missing:
+            self._store.pin(digest, now_ms)
+            return self._store.missing(digest, limits.FILE_MISSING)
+
+        return await self._threads.run(look, self._now_ms())
+
     async def add(self, digest: str, size_bytes: int, chunks: Callable[[], list[Chunk]]) -> None:
         """Make room for missing chunks, renew their set's pin, and store them.
 
@@ -122,16 +140,28 @@ class Holdings:
         """Return whether the disk and the record may differ because a change is under way."""
         return digest in self._changing
 
-    def check_recordable(self, digest: str) -> None:
+    def check_recordable(self, digest: str = _NEW_SET) -> None:
         """Raise before a transfer if its set couldn't be recorded afterwards: Busy."""
         holders.hold(self._view, Summary(digest, 0, 0), self._peers.node, self._now_ms())
 
     # -- changes
 
     async def hold(
-        self, digest: str, copies: Literal["none", "one"] = "none", guard: Guard | None = None
+        self,
+        digest: str,
+        copies: Literal["none", "one"] = "none",
+        guard: Guard | None = None,
+        unstored: Sequence[Chunk] = (),
     ) -> Summary | None:
-        """Become a holder of a pinned set. Return None if chunks are missing."""
+        """Become a holder of a pinned set. Return None if chunks are missing.
+
+        A small set that this node has packed may still be `unstored`, and then needs no pin.
+        """
+
+        def mark(now_ms: int) -> Summary | None:
+            if unstored:
+                return self._store.put(digest, dict(unstored), now_ms)
+            return self._store.mark(digest)
 
         def decide(summary: Summary, now_ms: int) -> Txn | None:
             txn = holders.hold(self._view, summary, self._peers.node, now_ms, copies)
@@ -139,7 +169,7 @@ class Holdings:
 
         async def change() -> Summary | None:
             # The mark comes first, so the record never names a holder that may delete the chunks.
-            summary = await self._threads.run(self._store.mark, digest)
+            summary = await self._threads.run(mark, self._now_ms())
             if summary is not None:
                 self.marked.add(digest)
                 await self.commit(partial(decide, summary))
@@ -276,6 +306,11 @@ class Holdings:
         if stored_bytes + size_bytes >= self._refusal.size_bytes:
             self._refusal = _Refusal()
 
+    def make_room_in(self, worker: Worker, size_bytes: int, stored_bytes: int) -> None:
+        """Like `make_room`, for a thread. If there is nothing to do, the loop isn't involved."""
+        if self._refusal.size_bytes or size_bytes > self._store.usage().room_bytes:
+            worker.call(self.make_room(size_bytes, stored_bytes=stored_bytes))
+
     async def _free_for(self, size_bytes: int) -> None:
         await self._free(size_bytes - (await self._usage()).room_bytes, is_for_new_files=True)
         await self._clean_for(size_bytes)
@@ -368,6 +403,12 @@ class Holdings:
             await self._free(lacking_bytes)
         if size_bytes and lacking_bytes > 0:
             await self._clean_for(size_bytes)
+
+    def spare_disk_in(self, worker: Worker, entries: Iterable[FileEntry]) -> None:
+        """Like `spare_disk`, for a thread. If the entries fit, the loop isn't involved."""
+        size_bytes = sum(entry.size_bytes for entry in entries)
+        if size_bytes > self._store.usage().spare_bytes:
+            worker.call(self.spare_disk(size_bytes))
 
     async def _clean_for(self, size_bytes: int) -> None:
         if self.clean_disk is not None and size_bytes > (await self._usage()).spare_bytes:

@@ -10,11 +10,11 @@ import asyncio
 import io
 import secrets
 from collections import deque
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import aclosing, asynccontextmanager, nullcontext
-from functools import partial
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Sequence
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, nullcontext, suppress
+from functools import cache, partial
 from itertools import islice
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 from actors import limits
 from actors.core.cluster.peers import Peers
@@ -50,7 +50,17 @@ _BATCH_BYTES: Final = 4 * 1024 * 1024
 _BATCH_CHUNKS: Final = 1024
 _PIECE_BYTES: Final = 256 * 1024
 _COPY_WAIT_S: Final = 2.0
+_SHARED_MS: Final = 1000  # for which attempts share a listing
+_SHARED_LISTINGS: Final = 8
+_SHARED_ENTRIES: Final = 500  # in one of them
 _UNCOUNTED: Final = nullcontext(lambda _size_bytes, _digest: None)
+
+
+class _Listing(NamedTuple):
+    digest: str
+    times: bytes | None
+    entries: tuple[FileEntry, ...]
+    read_ms: int
 
 
 class _Stream:
@@ -99,6 +109,7 @@ class NodeFiles:
     ) -> None:
         self._copied_bytes = copied_bytes
         self._view = view
+        self._clock = host.clock
         self.store = store
         self.threads = FileThreads()
         self.holdings = Holdings(host, view, peers, store, self.threads)
@@ -113,6 +124,7 @@ class NodeFiles:
         self.served_bytes = 0
         self._archives = 0
         self._arguments = 0
+        self._recent: deque[_Listing] = deque(maxlen=_SHARED_LISTINGS)
 
     async def close(self) -> None:
         """Cancel all transfers, and close the store."""
@@ -135,12 +147,9 @@ class NodeFiles:
         """
         self.holdings.check_recordable(digest)
         with self.using(digest):
-            await self.holdings.pin(digest)
             while True:
                 try:
-                    missing = await self.threads.run(
-                        self.store.missing, digest, limits.FILE_MISSING
-                    )
+                    missing = await self.holdings.missing(digest)
                     if missing.digests:
                         await self.holdings.make_room(missing.size_bytes, digest)
                         return missing
@@ -214,11 +223,18 @@ class NodeFiles:
         at_any_size: bool = False,
     ) -> Packed:
         """Like `take`, for a `make` that needs its worker, or that waits for the network."""
+        self.holdings.check_recordable()
+        async with AsyncExitStack() as names:
 
-        def collect(name: str) -> Awaitable[Packed]:
-            return self.threads.run_long(lane, partial(self._collect, name, make))
+            def collect(worker: Worker) -> tuple[Packed, list[Chunk]]:
+                name = cache(lambda: worker.call(names.enter_async_context(self.temporary_name())))
+                return self._collect(name, make, worker)
 
-        return await self._hold(collect, copies, guard, at_any_size=at_any_size)
+            packed, unstored = await self.threads.run_long(lane, collect)
+            if packed.summary.size_bytes > self._copied_bytes and not at_any_size:
+                copies = "none"
+            await self._hold(packed.summary.digest, unstored, copies, guard)
+        return packed
 
     async def take_argument(
         self, pieces: AsyncIterator[bytes], file_name: str, guard: Guard, narrow_token: str
@@ -247,34 +263,31 @@ class NodeFiles:
         self._arguments += 1
         try:
             with self.narrow.streaming(narrow_token) if narrow_token else _UNCOUNTED as note:
-                return await self._hold(collect, "none", guard)
+                async with self.temporary_name() as name:
+                    packed = await collect(name)
+                    await self._hold(packed.summary.digest, (), "none", guard)
+                return packed
         finally:
             self._arguments -= 1
 
     async def _hold(
         self,
-        collect: Callable[[str], Awaitable[Packed]],
+        digest: str,
+        unstored: Sequence[Chunk],
         copies: Literal["none", "one"],
         guard: Guard | None,
-        *,
-        at_any_size: bool = False,
-    ) -> Packed:
-        async with self.temporary_name() as name:
-            packed = await collect(name)
-            digest = packed.summary.digest
-            if packed.summary.size_bytes > self._copied_bytes and not at_any_size:
-                copies = "none"
-            with self.using(digest):
+    ) -> None:
+        with self.using(digest):
+            if not unstored:
                 await self.holdings.pin(digest)
-                if await self.holdings.hold(digest, copies, guard) is None:
-                    raise Corrupt(f"chunks of the file set {digest} were lost on this disk")
-        return packed
+            if await self.holdings.hold(digest, copies, guard, unstored) is None:
+                raise Corrupt(f"chunks of the file set {digest} were lost on this disk")
 
     @asynccontextmanager
     async def temporary_name(self) -> AsyncIterator[str]:
         """Yield a pinned name, under which chunks stay until their set is held. Raises Busy."""
         name = secrets.token_hex(32)
-        self.holdings.check_recordable(name)
+        self.holdings.check_recordable()
         with self.using(name):
             await self.holdings.pin(name)
             try:
@@ -283,8 +296,12 @@ class NodeFiles:
                 await self.threads.run(self.store.unpin, name)
 
     def _collect(
-        self, name: str, make: Callable[[Store, Worker], Packed], worker: Worker
-    ) -> Packed:
+        self, name: Callable[[], str], make: Callable[[Store, Worker], Packed], worker: Worker
+    ) -> tuple[Packed, list[Chunk]]:
+        """Store a set in batches under a temporary name, or return the chunks of a small set.
+
+        A small set needs no such name, because its digest is known before any chunk is stored.
+        """
         batch: list[Chunk] = []
         size_bytes = stored_bytes = 0
 
@@ -298,8 +315,8 @@ class NodeFiles:
 
         def write() -> None:
             nonlocal size_bytes, stored_bytes
-            worker.call(self.holdings.make_room(size_bytes, stored_bytes=stored_bytes))
-            self.store.collect(name, batch)
+            self.holdings.make_room_in(worker, size_bytes, stored_bytes)
+            self.store.collect(name(), batch)
             batch.clear()
             stored_bytes += size_bytes
             size_bytes = 0
@@ -307,8 +324,11 @@ class NodeFiles:
         packed = make(store, worker)
         for digest, data in packed.listing.items():
             store(digest, data)
-        write()
-        return packed
+        if stored_bytes or not _is_small(packed.summary):
+            write()
+        else:
+            self.holdings.make_room_in(worker, size_bytes, stored_bytes)
+        return packed, batch
 
     # -- fetching from other nodes
 
@@ -393,10 +413,36 @@ class NodeFiles:
         listing.update(zip(pages, [data async for data in self.read(digest, pages)], strict=True))
         return await self.threads.run(read_listing, digest, listing.__getitem__)
 
-    async def sent_entries(self, digest: str) -> list[FileEntry]:
-        """Like `entries`, with the times with which the set was sent."""
-        entries, times = await self.entries(digest), times_of(self._view, digest)
-        return await self.threads.run(with_times, entries, times) if times else entries
+    async def fetch_entries(self, digest: str, *, is_sent: bool) -> list[FileEntry]:
+        """Hold a set, and return its entries. Those of a sent set have their times.
+
+        A set that is already here isn't checked, so whoever reads its files must repair any damage.
+        Raises what `fetch` raises.
+        """
+        times = times_of(self._view, digest) if is_sent else None
+        if self.holdings.is_held(digest):
+            with suppress(NotFound, Corrupt):  # a fetch replaces a damaged listing
+                return await self._held_entries(digest, times)
+        await self.fetch(digest)
+        return await self._held_entries(digest, times)
+
+    async def _held_entries(self, digest: str, times: bytes | None) -> list[FileEntry]:
+        """Note the use of a set, and read its listing. The tasks of a fan-out share that work."""
+        now_ms = self._clock.now_ms()
+        for recent in self._recent:
+            is_fresh = 0 <= now_ms - recent.read_ms < _SHARED_MS
+            if is_fresh and (recent.digest, recent.times) == (digest, times):
+                return list(recent.entries)
+
+        def read() -> list[FileEntry]:
+            self.store.pin(digest, now_ms)
+            entries = read_listing(digest, self.store.read)
+            return with_times(entries, times) if times else entries
+
+        entries = await self.threads.run(read)
+        if len(entries) <= _SHARED_ENTRIES:
+            self._recent.append(_Listing(digest, times, tuple(entries), now_ms))
+        return entries
 
     async def read(self, digest: str, chunks: Iterable[str]) -> AsyncGenerator[bytes, None]:
         """Yield verified chunks of a set in order, from this node or else from any holder.

@@ -83,17 +83,22 @@ class FileThreads:
 
 
 async def _run(pool: ThreadPoolExecutor, work: Callable[[], T], worker: Worker | None) -> T:
+    loop, has_stopped = asyncio.get_running_loop(), asyncio.Event()
+
+    def wake(_: object) -> None:
+        with suppress(RuntimeError):  # the loop has been closed
+            loop.call_soon_threadsafe(has_stopped.set)
+
     queued = pool.submit(work)
-    future = asyncio.wrap_future(queued)
+    queued.add_done_callback(wake)
     try:
-        return await asyncio.shield(future)
+        await has_stopped.wait()
     except asyncio.CancelledError:
         if worker is not None:
             worker.cancel()
         queued.cancel()
-        while not future.done():
+        while not has_stopped.is_set():
             with suppress(asyncio.CancelledError):
-                await asyncio.wait([future])
-        if not future.cancelled():
-            future.exception()  # nobody wants it any more
+                await has_stopped.wait()
         raise
+    return queued.result()

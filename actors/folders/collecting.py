@@ -15,7 +15,7 @@ import posixpath
 import stat
 import tarfile
 from collections.abc import Iterator
-from functools import cache
+from functools import cache, cached_property
 from itertools import islice
 from pathlib import Path
 from typing import Final
@@ -119,10 +119,14 @@ class _Copier:
     """Lists the contents of links for as long as they fit into the set."""
 
     def __init__(self, top: Path, found: list[Found], skipped: list[Skipped]) -> None:
-        self._top = Path(os.path.realpath(top))
+        self._given_top = top
         self._skipped = skipped
         self._entries_left = limits.FILE_SET_ENTRIES - len(found)
         self._bytes_left = limits.FILE_SET_BYTES - sum(each.stat.st_size for each in found)
+
+    @cached_property
+    def _top(self) -> Path:
+        return Path(os.path.realpath(self._given_top))
 
     def contents_of(self, link: Found) -> list[Found]:
         """Return the contents of a link at its path, or nothing if they can't be kept."""

@@ -25,7 +25,7 @@ import logging
 import os
 import sqlite3
 import threading
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from itertools import islice
 from pathlib import Path
@@ -123,20 +123,8 @@ class DiskChunks:
 
     def pin(self, digest: str, now_ms: int) -> None:
         """Keep the chunks of a set, durably, and note the time of its last use. Raises Busy."""
-        key = bytes.fromhex(digest)
         with self._locked() as db, db:
-            known = db.execute("SELECT used_ms FROM pin WHERE digest = ?", (key,)).fetchone()
-            if known is None:
-                (pins,) = db.execute(index.TRANSFERS).fetchone()
-                if pins >= limits.FILE_PINS:
-                    raise Busy(
-                        f"this node already has {pins} unfinished transfers (FILE_PINS)",
-                        remedy="try again when some of them have finished or expired",
-                    )
-                db.execute("INSERT INTO pin (digest, used_ms) VALUES (?, ?)", (key, now_ms))
-            elif abs(now_ms - known[0]) >= _PIN_PRECISION_MS:
-                db.execute("UPDATE pin SET used_ms = ? WHERE digest = ?", (now_ms, key))
-            db.execute("DELETE FROM released WHERE digest = ?", (key,))
+            _pin(db, digest, now_ms)
 
     def unpin(self, name: str) -> None:
         """Remove a pin, unless the set is marked."""
@@ -154,8 +142,7 @@ class DiskChunks:
             return None
         self._sync()
         with self._locked() as db, db:
-            marked = db.execute(index.MARK_IF_COMPLETE, {"set": bytes.fromhex(digest)})
-            return missing.summary if marked.rowcount else None
+            return missing.summary if _mark_if_complete(db, digest) else None
 
     def _has_valid_chunks(self, digest: str) -> bool:
         """Return whether all chunks of a set are here. Raises InvalidInput, TooLarge."""
@@ -245,7 +232,7 @@ class DiskChunks:
                 continue
             check_page_size(len(data), size_bytes)
             append_rows(entries, rows := read_page(data))
-            edges[page] = [piece for row in rows for piece in row.pieces()]
+            edges[page] = _pieces_of(rows)
             if (count := count + len(edges[page])) >= _EDGES_AT_ONCE:
                 self._link(edges)
                 edges, count = {}, 0
@@ -254,9 +241,7 @@ class DiskChunks:
 
     def _link(self, edges: dict[str, list[_Edge]]) -> None:
         with self._locked() as db, db:
-            for parent, children in edges.items():
-                if not _has_edges(db, parent):
-                    _add_edges(db, parent, children)
+            _add_new_edges(db, edges)
 
     def _listing(self, digest: str) -> bytes | None:
         with self._locked() as db, suppress(NotFound, Corrupt):
@@ -290,6 +275,29 @@ class DiskChunks:
         self._keep(name, ((digest, len(data)) for digest, data in chunks))
         self._write(chunks)
 
+    def put(self, digest: str, chunks: Mapping[str, bytes], now_ms: int) -> Summary | None:
+        """Pin, store and `mark` a small set that this node has packed. Raises Busy.
+
+        The chunks include its whole listing. If they all fit into the index, one synced commit does
+        everything. A result depends only on the mark, and a crash keeps all of a commit or none.
+        """
+        summary, pages = read_root(digest, chunks[digest])
+        edges = {digest: pages} | {page: _pieces_of(read_page(chunks[page])) for page, _ in pages}
+        named = {digest, *(child for children in edges.values() for child, _ in children)}
+        with self._locked() as db:
+            new = self._new(db, (chunk for chunk in chunks.items() if chunk[0] in named))
+            with db:
+                _pin(db, digest, now_ms)
+                _add_new_edges(db, edges)
+                added_bytes = self._add_small(db, new)
+                # A listing that was already here may be damaged, so `mark` has to read it.
+                is_marked = new.keys() >= edges.keys() and _mark_if_complete(db, digest)
+            self._used_bytes += added_bytes
+        if is_marked:
+            return summary
+        self._add_large(new)
+        return self.mark(digest)
+
     def offer(self, name: str, digests: Sequence[str]) -> list[str]:
         """Keep those of these chunks that are here under a pinned name, and return the others."""
         with self._locked() as db:
@@ -320,14 +328,25 @@ class DiskChunks:
 
     def _write(self, chunks: Sequence[Chunk]) -> None:
         with self._locked() as db:
-            new = {digest: data for digest, data in chunks if self._size(db, digest) is None}
-            small = [(bytes.fromhex(d), data) for d, data in new.items() if _is_small(len(data))]
+            new = self._new(db, chunks)
             with db:
-                if small:
-                    self._add_waiting_edges(db)
-                db.executemany("INSERT INTO small VALUES (?, ?)", small)
-                db.executemany("INSERT INTO chunk VALUES (?, ?)", [(d, len(v)) for d, v in small])
-            self._used_bytes += sum(len(data) for _, data in small)
+                added_bytes = self._add_small(db, new)
+            self._used_bytes += added_bytes
+        self._add_large(new)
+
+    def _new(self, db: sqlite3.Connection, chunks: Iterable[Chunk]) -> dict[str, bytes]:
+        return {digest: data for digest, data in chunks if self._size(db, digest) is None}
+
+    def _add_small(self, db: sqlite3.Connection, new: Mapping[str, bytes]) -> int:
+        """Add the small ones of these chunks to the current transaction, and return their size."""
+        small = [(bytes.fromhex(d), data) for d, data in new.items() if _is_small(len(data))]
+        if small:
+            self._add_waiting_edges(db)
+        db.executemany("INSERT INTO small VALUES (?, ?)", small)
+        db.executemany("INSERT INTO chunk VALUES (?, ?)", [(d, len(v)) for d, v in small])
+        return sum(len(data) for _, data in small)
+
+    def _add_large(self, new: Mapping[str, bytes]) -> None:
         for digest, data in new.items():
             if not _is_small(len(data)):
                 self._write_large(digest, data)
@@ -513,6 +532,36 @@ class DiskChunks:
 
 def _is_small(size_bytes: int) -> bool:
     return size_bytes <= _SMALL_BYTES
+
+
+def _pin(db: sqlite3.Connection, digest: str, now_ms: int) -> None:
+    key = bytes.fromhex(digest)
+    known = db.execute("SELECT used_ms FROM pin WHERE digest = ?", (key,)).fetchone()
+    if known is None:
+        (pins,) = db.execute(index.TRANSFERS).fetchone()
+        if pins >= limits.FILE_PINS:
+            raise Busy(
+                f"this node already has {pins} unfinished transfers (FILE_PINS)",
+                remedy="try again when some of them have finished or expired",
+            )
+        db.execute("INSERT INTO pin (digest, used_ms) VALUES (?, ?)", (key, now_ms))
+    elif abs(now_ms - known[0]) >= _PIN_PRECISION_MS:
+        db.execute("UPDATE pin SET used_ms = ? WHERE digest = ?", (now_ms, key))
+    db.execute("DELETE FROM released WHERE digest = ?", (key,))
+
+
+def _mark_if_complete(db: sqlite3.Connection, digest: str) -> bool:
+    return db.execute(index.MARK_IF_COMPLETE, {"set": bytes.fromhex(digest)}).rowcount > 0
+
+
+def _pieces_of(rows: Iterable[FileEntry]) -> list[_Edge]:
+    return [piece for row in rows for piece in row.pieces()]
+
+
+def _add_new_edges(db: sqlite3.Connection, edges: Mapping[str, list[_Edge]]) -> None:
+    for parent, children in edges.items():
+        if not _has_edges(db, parent):
+            _add_edges(db, parent, children)
 
 
 def _has_edges(db: sqlite3.Connection, parent: str) -> bool:

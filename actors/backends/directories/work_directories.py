@@ -103,10 +103,11 @@ class WorkDirectories:
     """Implements `WorkStore`."""
 
     def __init__(self, root: Path) -> None:
-        self._root = root
+        self.root = root
         self.trash = root / ".trash"
         self._old_checkpoints = root.with_name("checkpoints")
         self._boot_id = boot_id()
+        self._is_root_durable = False
 
     def path(self, attempt: str) -> Path:
         """Return an attempt's directory, under its present name."""
@@ -116,12 +117,12 @@ class WorkDirectories:
     def running_path(self, attempt: str) -> Path:
         """Return the path at which a job sees a directory."""
         if is_workspace(attempt):
-            return self._root / directory_name(attempt).partition(".")[0]
-        return self._root / directory_name(attempt)
+            return self.root / directory_name(attempt).partition(".")[0]
+        return self.root / directory_name(attempt)
 
     def finished_path(self, attempt: str) -> Path:
         """Return the path of a directory that has been retired."""
-        return self._root / (directory_name(attempt) + FINISHED)
+        return self.root / (directory_name(attempt) + FINISHED)
 
     def checkpoint(self, folder: str) -> Path:
         """Return a job folder's checkpoint. Early releases kept it outside the folder."""
@@ -132,10 +133,7 @@ class WorkDirectories:
     @refusing(_WHAT)
     def names(self, folder: str) -> set[str]:
         """Return the entries of a folder, which may be missing."""
-        try:
-            return set(os.listdir(self.path(folder)))  # noqa: PTH208 - only the names
-        except FileNotFoundError:
-            return set()
+        return _names_in(self.path(folder))
 
     @refusing(_WHAT)
     def stage(self, attempt: str) -> Stage:
@@ -170,7 +168,7 @@ class WorkDirectories:
         with suppress(FileNotFoundError):
             (files / ARGUMENT_FILES).rename(files.with_name(ARGUMENT_FILES))
         note_sent(files.parent, check)
-        self._finish(attempt)
+        self._finish(files.parent)
 
     @refusing(_WHAT)
     def fill_for_worker(
@@ -203,13 +201,14 @@ class WorkDirectories:
     ) -> None:
         """List the files that an attempt's container gets, and the `context` of its build."""
         entries = as_arriving(entries, file_clock_ns(), in_seconds=True)
-        (self._begin(attempt) / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
+        directory = self._begin(attempt)
+        (directory / ENTRIES).write_bytes(msgspec.msgpack.encode(entries))
         if context is not None:
             context = as_arriving(context, file_clock_ns(), in_seconds=True)
-            (self.path(attempt) / BUILD_ENTRIES).write_bytes(msgspec.msgpack.encode(context))
+            (directory / BUILD_ENTRIES).write_bytes(msgspec.msgpack.encode(context))
         if secrets:
-            write_mounted_secrets(self.path(attempt), secrets, user)
-        self._finish(attempt)
+            write_mounted_secrets(directory, secrets, user)
+        self._finish(directory)
 
     @refusing(_WHAT)
     def take(self, attempt: str, source: str) -> None:
@@ -241,19 +240,22 @@ class WorkDirectories:
     def create(self, folder: str) -> Path:
         """Create a folder's directory, unless it is there. Raises OSError."""
         directory = self.path(folder)
-        self._root.mkdir(exist_ok=True)
-        self._root.chmod(PASSABLE)
+        self.root.mkdir(exist_ok=True)
+        self.root.chmod(PASSABLE)
         with suppress(FileExistsError):
             directory.mkdir()
             directory.chmod(PASSABLE)
         return directory
 
-    def _finish(self, attempt: str) -> None:
-        directory = self.path(attempt)
+    def _finish(self, directory: Path) -> None:
         (directory / "ready.part").write_text(self._boot_id)  # an empty marker means a restart
         (directory / "ready.part").replace(directory / READY)
-        for each in (directory / READY, directory, self._root, self._root.parent):
-            sync_path(each)
+        for path in (directory / READY, directory, self.root):
+            sync_path(path)
+        # Only the name `work` is needed from the data directory, and that name never changes.
+        if not self._is_root_durable:
+            sync_path(self.root.parent)
+            self._is_root_durable = True
 
     @refusing(_WHAT)
     def pack_directory(
@@ -336,18 +338,19 @@ class WorkDirectories:
             if is_id(job) and task.isdecimal() and (job in creators or not creators):
                 names.add(job_folder(job, int(task)))
         prefixes = tuple(f"{job}." for job in creators) or ""
-        with suppress(FileNotFoundError):
-            for entry in os.listdir(self._root):  # noqa: PTH208 - only the names
-                if entry.startswith(prefixes) and (
-                    name := attempt_of(entry.removesuffix(FINISHED))
-                ):
-                    names.add(name)
+        for entry in self.entries():
+            if entry.startswith(prefixes) and (name := attempt_of(entry.removesuffix(FINISHED))):
+                names.add(name)
         return sorted(names)
+
+    def entries(self) -> set[str]:
+        """Return the names in `work/`. Raises OSError."""
+        return _names_in(self.root)
 
     @refusing(_WHAT)
     def workspaces(self) -> list[str]:
         """Return the ids of the workspaces that have a folder here."""
-        ids = (workspace_named(path.name) for path in self._root.glob(f"{WORKSPACE}*"))
+        ids = (workspace_named(path.name) for path in self.root.glob(f"{WORKSPACE}*"))
         return sorted(filter(is_id, ids))
 
     @refusing(_WHAT)
@@ -364,6 +367,13 @@ def hand_over(top: Path, user: str, check: Check) -> None:
         for path in [str(top), *(each.source for each in walk(top))]:
             check()
             os.lchown(path, found.pw_uid, found.pw_gid)
+
+
+def _names_in(directory: Path) -> set[str]:
+    try:
+        return set(os.listdir(directory))  # noqa: PTH208 - only the names
+    except FileNotFoundError:
+        return set()
 
 
 def _empty_out(trash: Path, check: Check) -> None:

@@ -19,7 +19,8 @@ from typing import Final
 from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disks.disk import link_or_copy, refusing, sync_path
 from actors.backends.job_files.sent_files import SENT
-from actors.core.files.work_port import FILES, Check
+from actors.backends.job_supervisor.spool import attempt_of
+from actors.core.files.work_port import FILES, FINISHED, Check
 from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
 
@@ -60,18 +61,21 @@ class FolderPaths:
         finished.rename(running)
         sync_path(running.parent)
 
-    def recreated(self) -> list[str]:
-        """Return the folders whose running paths exist, although the node has cleared them."""
-        return list(filter(self._is_recreated, self._work.folders()))
-
     @refusing(_WHAT)
-    def _is_recreated(self, name: str) -> bool:
-        running = self._work.running_path(name)
-        if not os.path.lexists(running / FILES):
-            return False
-        if self._work.finished_path(name).exists():
-            return True
-        return not any(os.path.lexists(running / entry) for entry in _BY_NODE)
+    def recreated(self) -> list[str]:
+        """Return the folders whose running paths exist, although the node has cleared them.
+
+        This follows each job with sent files, so most folders take one system call or none.
+        """
+        entries, names = self._work.entries(), []
+        for entry in sorted(entries):
+            if (name := attempt_of(entry)) is None:
+                continue
+            running = f"{self._work.root}/{entry}"
+            is_cleared = entry + FINISHED in entries or not _has_been_used(running)
+            if is_cleared and os.path.lexists(f"{running}/{FILES}"):
+                names.append(name)
+        return names
 
     @refusing(_WHAT)
     def keep_strays(
@@ -105,3 +109,7 @@ class FolderPaths:
             # A copy may have kept the modification time of its source.
             if not is_folder(found.stat) and found.stat.st_ctime_ns >= since_ns:
                 yield found.path
+
+
+def _has_been_used(directory: str) -> bool:
+    return any(os.path.lexists(f"{directory}/{name}") for name in _BY_NODE)

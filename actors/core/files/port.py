@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from actors import limits
@@ -63,6 +63,12 @@ class ChunkStore(Protocol):
 
     def collect(self, name: str, chunks: Sequence[Chunk]) -> None:
         """Store chunks under a pinned temporary name, while their set has no digest yet."""
+
+    def put(self, digest: str, chunks: Mapping[str, bytes], now_ms: int) -> Summary | None:
+        """Pin, store and `mark` a small set that this node has packed. Raises Busy.
+
+        The chunks include its whole listing.
+        """
 
     def offer(self, name: str, digests: Sequence[str]) -> list[str]:
         """Keep those of these chunks that are here under a pinned name, and return the others."""

@@ -19,6 +19,7 @@ from actors import limits
 from actors.core.files.container_files import is_from_container
 from actors.core.files.kept import Selection, WrittenFile
 from actors.core.files.listing import Read
+from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending
 from actors.core.files.work_port import Check
 from actors.core.job.files.checkpoint import CHECKPOINT_GONE, lineage_of, resumed_on
@@ -86,6 +87,10 @@ _log: Final = logging.getLogger(__name__)
 _ALL: Final = (".",)
 _COMPARED_FILES: Final = 1000  # with the patterns that have no result
 _WARNINGS: Final = 3  # about the artifacts of earlier attempts
+_SAMPLED_FILES: Final = 100
+
+# The first written files that the search for leftovers has met. They usually save a second search.
+_Sample = list[WrittenFile]
 
 
 class ContentStore(Protocol):
@@ -298,7 +303,8 @@ class AttemptFolders:
                 *await self.path_warnings(attempt, spec),
             )
             return Leftovers(warnings=warnings, has_state=True)
-        left = await self._keep_folders(attempt, spec, exit_, ending)
+        seen: _Sample = []
+        left = await self._keep_folders(attempt, spec, exit_, ending, seen)
         left = await self._with_caches(attempt, spec, exit_, left)
         if stray_notices:
             left = left or Leftovers()
@@ -307,7 +313,7 @@ class AttemptFolders:
             left = replace(left or Leftovers(), unsaved=unsaved)
         if may_return_its_input(spec, ending) and not stray_notices:
             left = left or Leftovers()  # which replaces the warning of an earlier attempt
-            if not await self._has_written_artifacts(attempt, spec):
+            if not await self._has_written_artifacts(attempt, spec, seen):
                 left = replace(left, warnings=(*left.warnings, UNWRITTEN))
         await self.old_paths.retire_after(attempt, spec)
         if left is not None and was_given_up(self._view, attempt):
@@ -339,11 +345,14 @@ class AttemptFolders:
                 except JobdError as error:
                     _log.warning("the folder of %s can't be recorded: %s", attempt, error.message)
 
-    async def _has_written_artifacts(self, attempt: str, spec: JobSpec) -> bool:
+    async def _has_written_artifacts(self, attempt: str, spec: JobSpec, seen: _Sample) -> bool:
         """Return whether an attempt, or one that it continues, may have written an artifact."""
         assert spec.artifacts is not None, "only such a job has artifacts"
-        folders = [attempt] if spec.checkpoint is None else [attempt, self.job_folder_of(attempt)]
         paths = all_as_collected(spec.artifacts.paths)
+        # A file without a size may be a link to a sent file.
+        if any(map(Patterns(paths).covers, (file.path for file in seen if file.size_bytes))):
+            return True
+        folders = [attempt] if spec.checkpoint is None else [attempt, self.job_folder_of(attempt)]
         files = self._search(*(Selection(folder, paths, is_artifacts=True) for folder in folders))
         try:
             return await self._threads.run_long("check", lambda _: any(files))
@@ -351,7 +360,7 @@ class AttemptFolders:
             return True
 
     async def _keep_folders(
-        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending, seen: _Sample
     ) -> Leftovers | None:
         """Keep the folders of an attempt that has ended. Costly work waits for room to do that."""
         if awaited_by(self._view, attempt):
@@ -361,7 +370,7 @@ class AttemptFolders:
         try:
             left = Leftovers()
             if not spec.is_resumable and (has_own_folder(spec) or exit_.left_in):
-                left = await self._leave_own(attempt, spec, exit_, ending)
+                left = await self._leave_own(attempt, spec, exit_, ending, seen)
             if spec.checkpoint is not None:
                 left = await self._leave_shared(attempt, spec, work_ms, ending, left)
             if exit_.warning:
@@ -384,12 +393,12 @@ class AttemptFolders:
         spec = spec_of(self._view, keys.attempt_parts(attempt)[0])
         if was_given_up(self._view, attempt) and not spec.is_resumable:
             exit_ = with_recorded_times(self._view, attempt, exit_)
-            left = await self._leave_own(attempt, spec, exit_, LOST)
+            left = await self._leave_own(attempt, spec, exit_, LOST, [])
             await self._record_late(attempt, spec, left)
         await self.old_paths.retire_after(attempt, spec)
 
     async def _leave_own(
-        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending
+        self, attempt: str, spec: JobSpec, exit_: ExitRecord, ending: Ending, seen: _Sample
     ) -> Leftovers:
         await self.kept.take(attempt, exit_.left_in)
         warnings, is_carried = [], None
@@ -403,7 +412,7 @@ class AttemptFolders:
             return Leftovers()
         if stay.work_ms or not stay.has_failed:
             is_saved = are_artifacts_saved(ending, is_carried)
-            tally = await self._tally_own(Selection(attempt, _ALL), spec, is_saved=is_saved)
+            tally = await self._tally_own(Selection(attempt, _ALL), spec, seen, is_saved=is_saved)
             stay = fate(has_own_files=bool(tally))
         gone = tuple(tally.caches)
         if stay is not None:
@@ -431,7 +440,7 @@ class AttemptFolders:
         if user_of(self._view, self.kept.node, folder) not in ("", attempt):
             return left
         await self._drop_image_packages(folder, spec, ending)
-        saves = await self._tally(Selection(folder, _ALL, checkpoint=folder), bool)
+        saves = await self._tally(self._search(Selection(folder, _ALL, checkpoint=folder)))
         has_state = spec.is_resumable or bool(saves)
         # After a success, the artifacts that the folder has carried are only duplicates.
         is_collected = ending.artifacts is not None and not ending.artifacts.skipped
@@ -442,7 +451,7 @@ class AttemptFolders:
         tallies: dict[Place, Tally] = {"checkpoint": saves}
         if spec.is_resumable:
             whole, is_saved = Selection(folder, _ALL), ending.artifacts is not None
-            tallies["folder"] = await self._tally_own(whole, spec, is_saved=is_saved)
+            tallies["folder"] = await self._tally_own(whole, spec, [], is_saved=is_saved)
             warnings = [
                 *await self.resume_warnings(attempt),
                 *await self.path_warnings(attempt, spec),
@@ -485,14 +494,17 @@ class AttemptFolders:
         except JobdError:
             return None
 
-    async def _tally(self, selection: Selection, is_counted: Callable[[str], bool]) -> Tally:
+    async def _tally(self, files: Iterator[WrittenFile]) -> Tally:
         tally = Tally()
-        await self._count(tally, (e for e in self._search(selection) if is_counted(e.path)))
+        await self._count(tally, files)
         return tally
 
-    async def _tally_own(self, selection: Selection, spec: JobSpec, *, is_saved: bool) -> Tally:
+    async def _tally_own(
+        self, selection: Selection, spec: JobSpec, seen: _Sample, *, is_saved: bool
+    ) -> Tally:
         """Count the files that exist nowhere else. A tag may follow its cache, so count again."""
-        first = await self._tally(selection, is_own := own_files(spec, is_saved=is_saved))
+        is_own, files = own_files(spec, is_saved=is_saved), _sampled(self._search(selection), seen)
+        first = await self._tally(file for file in files if is_own(file.path))
         if not first.tags:
             return first
         try:
@@ -542,3 +554,10 @@ class AttemptFolders:
             for place, tally in tallies.items()
             if tally.files
         )
+
+
+def _sampled(files: Iterator[WrittenFile], sample: _Sample) -> Iterator[WrittenFile]:
+    for file in files:
+        if len(sample) < _SAMPLED_FILES:
+            sample.append(file)
+        yield file

@@ -133,7 +133,7 @@ class Trees:
         try:
             entries = read_listing(source.set, read)
             done, chunks = count(), sum(len(entry.chunks) for entry in entries)
-            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            files.holdings.spare_disk_in(worker, entries)
             if top is None:
                 self.store.build(source.set, entries, read_and_count, worker.check)
             else:

@@ -175,7 +175,7 @@ class WorkingDirectories:
             if visit is not None:
                 copies = inside_work(lay_out((e for e in parts if e[0].job), CONTAINER_WORK))
                 this_visit = visit._replace(copies={e.path for e in copies})
-            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            files.holdings.spare_disk_in(worker, entries)
             add = partial(self._complete_directory, spec, inside_work(laid_out), worker)
             sending = Sending(
                 job_id,
@@ -250,9 +250,8 @@ class WorkingDirectories:
             else:
                 digest = source.set or await self._urls.set_of(source, files)
             in_use.enter_context(files.using(digest))
-            await files.fetch(digest)
-            read = files.sent_entries if source.set and not source.job else files.entries
-            parts.append((replace(source, set=digest), await read(digest)))
+            entries = await files.fetch_entries(digest, is_sent=bool(source.set) and not source.job)
+            parts.append((replace(source, set=digest), entries))
         return parts
 
     async def prepare_worker(self, attempt: str, spec: JobSpec, files: NodeFiles) -> WorkerFiles:
@@ -260,7 +259,7 @@ class WorkingDirectories:
 
         def write(parts: list[Part], worker: Worker) -> None:
             entries, read = lay_out(parts), partial(_read_chunk, parts, files, worker)
-            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            files.holdings.spare_disk_in(worker, entries)
             listed, read_all = with_guard_list(spec, entries, read)
             user, umask = spec.user, spec.umask
             self.store.fill_for_worker(attempt, listed, user, umask, read_all, worker.check)
@@ -303,7 +302,7 @@ class WorkingDirectories:
         laid_out = lay_out(parts, work)
         entries = leaving_room(laid_out, spec, work)
         if not runs_apart(spec):
-            worker.call(files.holdings.spare_disk(sum(entry.size_bytes for entry in entries)))
+            files.holdings.spare_disk_in(worker, entries)
             by_path = {each.secret_path: secrets[each.secret] for each in spec.secret_files}
             if works_in_job_folder(spec):
                 self.folders.store.admit(folder, by_path, spec.user, worker.check)
@@ -398,8 +397,7 @@ async def _fetch_context(
     if (build := spec.build) is None:
         return None
     in_use.enter_context(files.using(build.set))
-    await files.fetch(build.set)
-    part = FileSource(set=build.set), await files.sent_entries(build.set)
+    part = FileSource(set=build.set), await files.fetch_entries(build.set, is_sent=True)
 
     def complete(worker: Worker) -> list[FileEntry]:
         entries = lay_out([part])

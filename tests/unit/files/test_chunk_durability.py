@@ -1,5 +1,6 @@
 """The chunk store delays some syncs, but never loses a set that it has reported as complete."""
 
+import os
 import shutil
 from contextlib import closing
 
@@ -101,3 +102,47 @@ def test_an_upload_that_breaks_during_a_sweep_is_deleted_by_the_next(chunks, mon
     for _ in range(2):
         chunks.sweep(0, ())
     assert chunks.usage().used_bytes == 0
+
+
+def packed_set(*contents):
+    """Return the digest and all chunks of a set whose files have these contents."""
+    chunks = {digest_of(data): data for data in contents}
+    entries = [FileEntry(digest, "file", len(data), (digest,)) for digest, data in chunks.items()]
+    summary, listing = build_listing(entries)
+    return summary.digest, chunks | listing
+
+
+@pytest.mark.parametrize("data", [b"small", DATA], ids=len)
+def test_a_set_that_was_put_survives_a_crash_and_a_sweep(chunks, tmp_path, data):
+    digest, parts = packed_set(b"other", data)
+    left_out = {digest_of(b"secret"): b"secret"}
+    assert chunks.put(digest, parts | left_out, 1).digest == digest
+    assert chunks.usage().used_bytes == sum(map(len, parts.values()))
+    with after_a_crash(tmp_path) as restarted:
+        restarted.sweep(2, ())
+        assert list(restarted.marked()) == [digest]
+        assert {chunk: restarted.read(chunk) for chunk in parts} == parts
+
+
+def test_a_small_set_takes_one_commit_which_a_power_cut_keeps_or_loses_as_a_whole(chunks, tmp_path):
+    digest, parts = packed_set(b"small")
+    start = (tmp_path / "files" / LOG).stat().st_size
+    chunks.put(digest, parts, 1)
+    end = (tmp_path / "files" / LOG).stat().st_size
+    for size_bytes in (start, (start + end) // 2, end - 1):
+        with after_a_crash(tmp_path) as restarted:
+            os.truncate(tmp_path / "copy" / LOG, size_bytes)
+            assert (restarted.marked(), restarted.collected(digest)) == ({}, {})
+            assert restarted.usage().used_bytes == 0
+        shutil.rmtree(tmp_path / "copy")
+
+
+def test_a_put_marks_no_set_that_lacks_a_chunk_or_has_a_damaged_listing(chunks):
+    digest, parts = packed_set(b"small")
+    listing = {chunk: data for chunk, data in parts.items() if data != b"small"}
+    assert chunks.put(digest, listing, 1) is None
+    with chunks._locked() as db, db:
+        db.execute("UPDATE small SET data = x'00' WHERE digest = ?", (bytes.fromhex(digest),))
+    assert chunks.put(digest, parts, 1) is None
+    assert not chunks.marked()
+    assert chunks.put(digest, parts, 1).digest == digest

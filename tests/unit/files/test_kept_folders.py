@@ -3,18 +3,21 @@
 import asyncio
 import io
 import random
+import subprocess
 import tarfile
 import threading
 import time
 from contextlib import asynccontextmanager
 
 import pytest
+from msgspec.structs import replace
 
 from actors.backends.folder_store.kept import protect_folder
 from actors.core.files.kept import Selection, job_folder
-from actors.core.files.listing import digest_of
+from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.patterns import Patterns
 from actors.core.job import accept
+from actors.core.job.files.leftovers import UNWRITTEN
 from actors.core.job.finish import Ending
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import ExitRecord
@@ -28,6 +31,7 @@ from actors.model import keys
 from actors.model.codec import encode
 from actors.model.ids import make_id
 from actors.model.job import Job
+from actors.model.job_files import ArtifactRecord, FileSource
 from actors.model.leftovers import SkippedCache
 from actors.model.spec import Checkpoint, JobSpec
 from tests.unit.files.nodes import MIB, cluster, on_loop, pass_time
@@ -230,6 +234,28 @@ async def test_a_cache_is_no_reason_to_keep_a_folder(tmp_path, others, stays):
         assert left.caches == ((SkippedCache("hf", 15),) if is_found else ())
         assert (top / "hf").exists() != is_found
         assert all((top / path).exists() for path in others)
+
+
+@pytest.mark.parametrize(
+    ("script", "warnings"),
+    [
+        ("echo 1 >out", ()),
+        ("touch out", ()),
+        ("ln -s sent out", (UNWRITTEN,)),
+        ("ln -s sent out; echo 1 >other", (UNWRITTEN,)),
+    ],
+)
+@on_loop
+async def test_only_a_written_artifact_counts_as_a_result(tmp_path, script, warnings):
+    async with bench_in(tmp_path) as bench:
+        bench.directories.fill(attempt := keys.attempt("a", 0, 1), [FileEntry("sent")], None, bytes)
+        top = bench.directories.path(attempt) / "files"
+        subprocess.run(["sh", "-c", script], cwd=top, check=True)
+        spec = replace(LEAVES, files=(FileSource(set="0" * 64),))
+        exit_ = ExitRecord(reason="exit", code=0, started_ms=1, ended_ms=2)
+        record = ArtifactRecord(set="1" * 64, files=1, size_bytes=1)
+        ending = Ending("succeeded", "exit", artifacts=record)
+        assert (await bench.folders.leave(attempt, spec, exit_, ending)).warnings == warnings
 
 
 @on_loop

@@ -10,13 +10,15 @@ from msgspec.structs import replace
 
 from actors import limits
 from actors.core.files.listing import FileEntry, digest_of
+from actors.core.files.references import put_times
+from actors.core.files.times import encode_times
 from actors.core.files.work_port import ARCHIVE, FOR_WORKER
 from actors.core.job.kept_files.artifacts import Collected
 from actors.core.python.variables import GUARDED_FILES
 from actors.core.store.txn import Txn
 from actors.execution.inputs import file_errors
 from actors.folders.archives import TAR_END, tar_header
-from actors.folders.packing import pack, walk
+from actors.folders.packing import Packed, pack, walk
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import Artifacts, Changes, FileSource
@@ -24,7 +26,7 @@ from actors.model.spec import Checkpoint, JobSpec, Placement
 from tests.support.small_disk import shrink_disk
 from tests.support.tables import table
 from tests.support.waiting import eventually
-from tests.unit.files.nodes import MIB, damage, on_loop, pass_time
+from tests.unit.files.nodes import MIB, cluster, damage, on_loop, pass_time
 from tests.unit.files.working_directories import LEAVES, UPLOADS, attempt, bench
 from tests.unit.retention.records import artifact_record, used_by
 
@@ -63,6 +65,35 @@ async def test_one_upload_repairs_a_large_set_after_a_job_has_found_damage(
         assert "Upload the files again" in problem
         await it.node.upload(packed)
         assert await it.prepare(1, spec) == ""
+
+
+@on_loop
+async def test_a_listing_that_is_lost_here_is_fetched_again():
+    async with cluster(2) as (node, _):
+        await node.upload(packed := Packed([FileEntry("empty")], [], {}))
+        with node.files.store._locked() as db, db:
+            db.execute("UPDATE small SET data = x'00'")
+        entries = await node.files.fetch_entries(packed.summary.digest, is_sent=False)
+        assert entries == packed.entries
+
+
+# -- the tasks of a fan-out
+
+
+@on_loop
+async def test_attempts_get_the_present_times_of_their_set_and_keep_it_in_use(tmp_path):
+    async with bench(tmp_path) as it:
+        digest, other = await it.store(FileEntry("a")), await it.store(FileEntry("b"))
+        await it.files.fetch_entries(other, is_sent=False)
+        for time_ns in (5, 7):
+            it.node.commit(put_times(it.node.state, digest, encode_times([time_ns]), 1))
+            sent = await it.files.fetch_entries(digest, is_sent=True)
+            assert sent == [FileEntry("a", modified_ns=time_ns)]
+            assert await it.files.fetch_entries(digest, is_sent=False) == [FileEntry("a")]
+        pass_time([it.node], 60)
+        await it.files.fetch_entries(digest, is_sent=False)
+        used_ms = it.files.store.marked()
+        assert used_ms[digest] - used_ms[other] >= 60_000
 
 
 # -- too many file sets
@@ -142,11 +173,11 @@ async def test_slow_downloads_delay_only_other_downloads(tmp_path):
     async with bench(tmp_path) as it:
         specs = [needing(url=f"https://host/{number}") for number in range(17)]
         slow = asyncio.gather(*(it.prepare(number, spec) for number, spec in enumerate(specs, 1)))
-        await eventually(lambda: len(it.files.holdings._in_use) == len(specs))
+        await eventually(lambda: len(it.network.waiting) >= limits.FILE_DOWNLOADS)
         assert (await it.run(0)).artifacts.files == 1
         assert await it.prepare(99, UPLOADS) == ""
         await it.service.discard(attempt(0), False, it.files)
-        await eventually(lambda: len(it.network.waiting) == limits.FILE_DOWNLOADS)
+        assert len(it.network.waiting) == limits.FILE_DOWNLOADS
         it.network.is_open.set()
         assert set(await slow) == {""}
 
