@@ -107,25 +107,19 @@ def _without_displaced_steps(found: list[Job], name: str) -> Flow[list[Job]]:
 
 
 def _prefer_nearest(jobs: list[Job], folders: list[str]) -> list[Job]:
-    """Leave out the jobs of other folders, if any job comes from these folders or from above.
-
-    A job comes both from the folder of its files and from the folder in which you submitted it.
-    """
-    origins = {job["id"]: sent_from(job, jobs) for job in jobs}
-    if set(origins.values()) <= {"", *folders}:
-        return jobs
-    from jobd.files.submissions import submitting_folders  # most names needn't load it
-
-    typed_in = submitting_folders()
-    senders = {
-        job["id"]: {origins[job["id"]]}
-        | {typed_in[id_] for id_ in (job["id"], _original(job, jobs).get("id")) if id_ in typed_in}
-        for job in jobs
-    }
+    """Leave out the jobs of other folders, if any job comes from these folders or from above."""
+    senders = {job["id"]: _senders(job, jobs) for job in jobs}
     nearest = _nearest(set().union(*senders.values()), folders)
     if not nearest:
         return jobs
     return [job for job in jobs if senders[job["id"]] & {"", *nearest}]
+
+
+def _senders(job: Job, namesakes: Sequence[Job]) -> set[str]:
+    """Return the folder of a job's files, and the folder in which you have submitted the job."""
+    if not (folder := sent_from(job, namesakes)):
+        return {""}
+    return {folder, job["origin"].get("submitted_in") or folder}
 
 
 def _prefer_exact_name(jobs: list[Job], name: str) -> list[Job]:

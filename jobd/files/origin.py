@@ -10,6 +10,8 @@ from pathlib import Path, PurePath
 from subprocess import SubprocessError
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from actors.errors import InvalidInput
 from actors.model.origin import Origin
 from jobd.files.choosing.ignore import IgnoreRules
@@ -49,6 +51,14 @@ def origin_of(folder: Path) -> Origin:
                 has_edits = bool(_CHANGE.search(status)) or _has_untracked_code(folder)
                 return Origin(name, commit[1], has_edits=has_edits)
     return Origin(name)
+
+
+def submitted_here(origin: Origin) -> Origin:
+    """Return an origin that also names the current folder, if that is another one."""
+    with suppress(FileNotFoundError):  # a deleted folder has no path
+        if (here := os.path.realpath(".")) != origin.folder:
+            return replace(origin, submitted_in=here)
+    return origin
 
 
 def sending_folder(spec: Any, start: Path) -> Path:

@@ -29,9 +29,9 @@ T = TypeVar("T")
 TIMEOUT_S: Final = 90.0  # above the longest wait of the API
 PATIENCE_S: Final = 60.0  # how long a node that was there may be away
 QUIET_S: Final = 3.0  # a shorter outage isn't mentioned
-_SUBMITS: Final = ("submit_job", "submit_batch")
 _WITH_ORIGIN: Final = (
-    *_SUBMITS,
+    "submit_job",
+    "submit_batch",
     "start_broadcast",
     "put_schedule",
     "put_pipeline",
@@ -59,8 +59,7 @@ class Client(Runner):
     def _with_origin(self, asked: Operation[T]) -> Operation[T]:
         if not self.origin_headers or asked.request.operation not in _WITH_ORIGIN:
             return asked
-        asked = asked.with_headers(self.origin_headers)
-        return _remembered(asked) if asked.request.operation in _SUBMITS else asked
+        return asked.with_headers(self.origin_headers)
 
     @property
     def url(self) -> str:
@@ -132,20 +131,6 @@ class Client(Runner):
         """Spare short commands the greeting."""
         if not _is_short(asked):
             super()._greet(asked, place, retry)
-
-
-def _remembered(submission: Operation[T]) -> Operation[T]:
-    """Return a submission with an origin that also notes in which folder you have made it."""
-    from jobd.api.base.origin_header import ORIGIN_HEADER, read_origin
-    from jobd.files.submissions import remember_submission
-
-    def read(reply: ApiReply) -> T:
-        body = json.loads(reply.body)
-        job_ids = [job["id"] for job in body.get("items", [body]) if job.get("id")]
-        remember_submission(job_ids, read_origin(submission.request.headers[ORIGIN_HEADER]).folder)
-        return submission.value_of(reply)
-
-    return submission.reading(read)
 
 
 def _is_short(asked: Operation[Any]) -> bool:

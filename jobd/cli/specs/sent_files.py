@@ -24,7 +24,7 @@ from jobd.client.workspace_runs import Sender, with_all_sets
 from jobd.files.doubtful_files import InDoubt
 from jobd.files.env_files import with_env_files
 from jobd.files.local_paths import has_local_paths
-from jobd.files.origin import origin_of, sending_folder
+from jobd.files.origin import origin_of, sending_folder, submitted_here
 from jobd.files.sizes import files_text
 from jobd.files.sources import Prepared, Source, prepare
 from jobd.files.transfer import Progress, in_thread
@@ -84,7 +84,7 @@ def _confirm(question: str) -> bool:
 def _note_origin(session: Session, folder: Path) -> None:
     if not session.is_dry_run:
         if folder not in session.origins:  # a sweep sends the same folder many times
-            session.origins[folder] = origin_headers(origin_of(folder))
+            session.origins[folder] = origin_headers(submitted_here(origin_of(folder)))
         session.client.origin_headers = session.origins[folder]
 
 

@@ -18,7 +18,8 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
-from jobd.api.base.origin_header import ORIGIN_HEADER
+from actors.model.origin import Origin
+from jobd.api.base.origin_header import ORIGIN_HEADER, origin_headers, read_origin
 from tests.unit.cli.jobs import spec_of
 from tests.unit.files.local_files import write
 from tests.unit.files.repositories import commit, git, needs_git, repository
@@ -128,6 +129,28 @@ def test_a_name_means_the_job_that_you_have_started_from_another_folders_spec(
     assert meant().text == f"job/{retried}\n"
 
 
+def test_jobs_belong_to_the_folders_that_submitted_them_even_if_the_cache_is_gone(
+    served, jobctl, cats, monkeypatch
+):
+    Path("../dogs/job.json").write_text(json.dumps(JOB))
+    cats.with_name("birds").mkdir()
+    submitted = {}
+    for folder in (cats, cats.with_name("birds")):
+        os.chdir(folder)
+        served.node.clock.time_ms += 1000
+        submitted[folder] = jobctl("run", "-d", "-f", "../dogs/job.json", code=0).text
+    monkeypatch.setenv("XDG_CACHE_HOME", str(cats.with_name("empty")))
+    for folder, job_id in submitted.items():
+        os.chdir(folder)
+        assert jobctl("job", "get", "j", "-o", "name", code=0).text == f"job/{job_id}"
+
+
+@pytest.mark.parametrize("folder", ["/a\x1b", "/" + "a" * limits.ORIGIN_BYTES], ids=["odd", "long"])
+def test_a_submitting_folder_that_cannot_be_shown_leaves_the_rest_of_the_origin(folder):
+    headers = origin_headers(Origin("/dogs", "1a2b", submitted_in=folder))
+    assert read_origin(headers[ORIGIN_HEADER]) == Origin("/dogs", "1a2b")
+
+
 @pytest.mark.slow
 def test_origins_and_times_count_for_no_id_of_a_file_set(served, run, cats):
     first, _ = run("cats", "--send . make")
@@ -203,7 +226,14 @@ def test_a_set_gets_times_again_once_another_has_expired(served, run):
 
 @pytest.mark.limits("ORIGIN_BYTES")
 @pytest.mark.parametrize(
-    "text", ["x", "folder=/a%1b", "folder=/a&commit=main", "folder=" + "a" * limits.ORIGIN_BYTES]
+    "text",
+    [
+        "x",
+        "folder=/a%1b",
+        "folder=/a&submitted_in=/b%1b",
+        "folder=/a&commit=main",
+        "folder=" + "a" * limits.ORIGIN_BYTES,
+    ],
 )
 def test_a_malformed_origin_is_rejected(served, text):
     spec = {"name": "j", "type": "command", "shell": "true"}

@@ -104,6 +104,11 @@ ORIGINS = {
     "edits need a commit": (NO_GIT, OTHER_CODE, NO_GIT),
     "a resume sends the same files": (OLD, {"origin": NEW}, NEW),
     "a printed spec has the same files": (OLD, PRINTED | {"origin": NEW}, OLD),
+    "a printed spec is submitted from a third folder": (
+        OLD,
+        PRINTED | {"origin": replace(NEW, submitted_in="/here")},
+        replace(OLD, submitted_in="/here"),
+    ),
     "a printed spec has other files": (OLD, PRINTED | OTHER_FILES | {"origin": NEW}, NEW),
     "a printed spec has other code": (OLD, PRINTED | OTHER_CODE | {"origin": NEW}, NEW),
     "the original has none": (None, PRINTED | {"origin": NEW}, NEW),

@@ -106,6 +106,8 @@ def _origin(original: JobSpec, copy: JobSpec) -> Origin | None:
     # A client takes the code in a printed spec for a file of the folder that holds that spec.
     if copy.origin is not None and (has_own_files or COPY_OF not in copy.labels):
         return copy.origin
+    if copy.origin is not None and copy.origin.submitted_in:
+        inherited = replace(inherited, submitted_in=copy.origin.submitted_in)
     return replace(inherited, has_edits=True) if has_own_files and inherited.commit else inherited
 
 
