@@ -48,7 +48,7 @@ This file routes the messages, and `decide` lists the steps. The parts in `sched
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -62,6 +62,7 @@ from actors.core.cluster.peers import Peers
 from actors.core.disk.disk_users import Disks
 from actors.core.job.outages.local_stops import LocalStops
 from actors.core.placement import NodeCapacity, NodeRoom, Offer
+from actors.core.scheduling.planner import Plan
 from actors.core.scheduling.slot_table import SlotTable
 from actors.core.scheduling.tenancy import ServerUse
 from actors.core.scheduling.waiting import WaitingWork
@@ -208,30 +209,33 @@ class Scheduler(StoreActor):
     # -- the decision
 
     def decide(self, *, with_queue: bool = False) -> Iterator[Effect]:
-        """Claim whatever can start now.
+        """Claim whatever can start now: make room, and then fill the free slots.
 
         With `with_queue`, also make room for ordinary waiting jobs, which is more expensive.
         """
         if self.next_is(Answered) and not with_queue:
             return  # a commit answers many claims at once, and the last response decides for all
         yield from self._update_queue()
-        if idle := self._own.idle_workers:
-            yield from self._room_maker.dismiss_unwanted(idle)
-            with_queue = with_queue or self._room_maker.has_rival_of_workers()
-        if not self._should_claim():
-            if with_queue:
-                yield from self._room_maker.spare_servers()
-            if self._slots.reported_waits and self._lets_jobs_finish():
-                yield from self._placer.start_awaited_calls()
-            return
-        if planned := self._room_maker.consult(with_queue=with_queue):
-            yield from self._room_maker.carry_out(planned)
+        if self._should_claim():
+            passing = yield from self._room_maker.preempt(with_queue=with_queue)
+            yield from self._fill_free_slots(passing)
+        else:
+            yield from self._stand_by(with_queue=with_queue)
+
+    def _fill_free_slots(self, passing: Sequence[Plan]) -> Iterator[Effect]:
+        """Claim the queue's work. Borrowers of slots come before it, and `passing` jobs after."""
         yield from self._lender.lend()
         yield from self._placer.fill_free_slots()
         if self._waiting.awaited:
             yield from self._placer.start_awaited_servers()
-        if planned:
-            yield from self._room_maker.start_passing(planned)
+        if passing:
+            yield from self._room_maker.start_passing(passing)
+
+    def _stand_by(self, *, with_queue: bool) -> Iterator[Effect]:
+        """Preempt nothing, and claim only the calls without which a running job can't finish."""
+        yield from self._room_maker.stand_by(with_queue=with_queue)
+        if self._slots.reported_waits and self._lets_jobs_finish():
+            yield from self._placer.start_awaited_calls()
 
     def _update_queue(self) -> Iterator[Effect]:
         """Apply the changes to the queue that no commit announces, such as the end of a wait."""

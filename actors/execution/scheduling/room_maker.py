@@ -6,8 +6,7 @@ That can stop idle servers, dismiss GPU workers, and reserve the room of jobs th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from typing import NamedTuple
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 
 from actors import addresses
 from actors.core.placement import fits
@@ -24,15 +23,7 @@ from actors.core.supervisor.supervisor_protocol import Dismiss
 from actors.execution.scheduling.claimer import Claimer, Submitter
 from actors.execution.scheduling.rooms import PREEMPTION, Rooms
 from actors.execution.servers import MakeRoom
-from actors.model.gpu import GpuWorker
 from actors.runtime import Effect, Tell
-
-
-class NodePlans(NamedTuple):
-    """The planner's plans, with the snapshot of this node for which it made them."""
-
-    node: Tenancy
-    plans: list[Plan]
 
 
 class RoomMaker:
@@ -54,23 +45,41 @@ class RoomMaker:
         self._claimer = claimer
         self._now_ms = now_ms
 
-    def consult(self, *, with_queue: bool) -> NodePlans | None:
-        """Plan for the work that may get room out of turn, and `with_queue` for all waiting work.
+    def preempt(self, *, with_queue: bool) -> Generator[Effect, None, Sequence[Plan]]:
+        """Make room for the work that may get it out of turn, and `with_queue` for all that waits.
 
-        Return None if there is nothing to plan for.
+        Return the plans of the jobs that let the queue go first, for `start_passing`.
         """
         waiting, rooms = self._waiting, self._rooms
+        if idle := rooms.own.idle_workers:
+            yield from self._dismiss(rooms.own.unwanted_workers(idle))
+            with_queue = with_queue or self._has_rival_of_workers()
         if waiting.take_contest() and rooms.server_uses():
             with_queue = True  # the key's first job may need the room of an idle server
         if not (with_queue or waiting.has_booked_room or len(waiting.preemptors)):
-            return None
+            return ()
         node, others = rooms.tenancy(), rooms.open_parts(rooms.remote.takers())
         answers = rooms.plans(node, others, with_queue=with_queue)
-        return NodePlans(node, [answer for answer in answers if isinstance(answer, Plan)])
+        plans = [answer for answer in answers if isinstance(answer, Plan)]
+        yield from self._carry_out(node, plans)
+        return [plan for plan in plans if plan.step == "pass"]
 
-    def carry_out(self, planned: NodePlans) -> Iterator[Effect]:
+    def start_passing(self, passing: Sequence[Plan]) -> Iterator[Effect]:
+        """Give the room that the queue has left to the jobs that could displace work for it."""
+        for plan in passing:
+            if fits(plan.asker.spec, self._rooms.open_here()):
+                yield from self._start(plan)
+
+    def stand_by(self, *, with_queue: bool) -> Iterator[Effect]:
+        """While the node claims nothing, dismiss only unwanted workers, and keep all servers."""
+        if idle := self._rooms.own.idle_workers:
+            yield from self._dismiss(self._rooms.own.unwanted_workers(idle))
+            with_queue = with_queue or self._has_rival_of_workers()
+        if with_queue:
+            yield from self._name_servers([])
+
+    def _carry_out(self, node: Tenancy, plans: list[Plan]) -> Iterator[Effect]:
         """Claim the work whose room is free, and make room for the rest."""
-        node, plans = planned
         for plan in plans:
             if plan.step == "start":
                 yield from self._start(plan)
@@ -83,21 +92,7 @@ class RoomMaker:
             self._rooms.about_to_reserve = change.booked
             yield from self._submitter.submit(PREEMPTION, change.txn)
 
-    def start_passing(self, planned: NodePlans) -> Iterator[Effect]:
-        """Give the room that the queue has left to the jobs that could displace work for it."""
-        for plan in planned.plans:
-            if plan.step == "pass" and fits(plan.asker.spec, self._rooms.open_here()):
-                yield from self._start(plan)
-
-    def spare_servers(self) -> Iterator[Effect]:
-        """Tell the servers that none of them has to make room."""
-        return self._name_servers([])
-
-    def dismiss_unwanted(self, idle: list[GpuWorker]) -> list[Effect]:
-        """Dismiss the `idle` GPU workers that must end although no job needs their room."""
-        return self._dismiss(self._rooms.own.unwanted_workers(idle))
-
-    def has_rival_of_workers(self) -> bool:
+    def _has_rival_of_workers(self) -> bool:
         """Return whether a job waits that may get an idle worker's GPUs before the next call."""
         room, shapes = self._rooms.own.room(), self._waiting.backlog.shapes()
         return any(spec.local_gpu and not room.workers_for(spec) for spec, _ in shapes)

@@ -235,10 +235,10 @@ def test_the_room_maker_books_the_room_of_a_job_that_must_give_way(node):
     node.read_store()
     known = node.submitter, node.slots, node.waiting, node.rooms, node.claimer
     maker = RoomMaker(*known, node.now_ms)
-    assert maker.consult(with_queue=False) is None
+    assert not list(maker.preempt(with_queue=False))
     asker = node.accept(resources=ALL_CPU, preempt=True, priority=60)
     node.read_store()
-    node.commit_all(maker.carry_out(maker.consult(with_queue=False)))
+    node.commit_all(maker.preempt(with_queue=False))
     assert node.job(victim).displaced_by and node.job(asker).reservation.node == NODE
     assert node.submitter.undecided(PREEMPTION)
     assert node.rooms.reserving() == {keys.job(asker)}
