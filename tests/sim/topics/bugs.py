@@ -10,19 +10,19 @@ from actors.core.topic import grants, owner
 from actors.core.topic.copy import Copy
 from actors.core.topic.owner import Owner
 from actors.core.topic.recent_ids import RecentIds
-from actors.topics import partition
-from actors.topics.partition import Partition
+from actors.topics import local_copy
+from actors.topics.roles import WithCopy
 from tests.sim.cluster.bugs import Bug
 
 
 def _answers_at_once(real: Any) -> Any:
-    def persist(self: Any) -> Any:
-        if self._answers:
-            self._copy.durable = self._copy.log
-            yield from self._report(self._answers)
+    def advance(self: WithCopy) -> Any:
+        if self.copy._after_next_write:
+            self.copy.durable = self.copy.log
+            yield from self.copy.respond_without_write()
         yield from real(self)
 
-    return persist
+    return advance
 
 
 def _serves_at_once(real: Any) -> Any:
@@ -73,7 +73,7 @@ _ALL = (
     Bug("no_promise", "a copy takes appends of any epoch",
         ((Copy, "take"),), _forgets_its_promise, "an_old_owner_does_not_hear_of_the_takeover"),
     Bug("no_sync", "a copy answers before its write is durable",
-        ((Partition, "_persist"),), _answers_at_once, "disks_are_slow"),
+        ((WithCopy, "advance"),), _answers_at_once, "disks_are_slow"),
     Bug("no_marker", "an owner serves before a majority has its marker",
         ((Owner, "_begin"),), _serves_at_once, "only_the_restarted_owner_has_a_record"),
     Bug("same_epoch", "an owner that has lost its memory keeps its epoch",
@@ -86,7 +86,7 @@ _ALL = (
         lambda real: lambda *args: (log := real(*args)) and replace(log, is_whole=True),
         "one_copy_loses_its_files_and_the_owner_dies"),
     Bug("old_epoch", "a copy without its files takes the epoch that it knew",
-        ((partition, "first_safe_epoch"),), lambda _: lambda grant, _: grant.epoch,
+        ((local_copy, "first_safe_epoch"),), lambda _: lambda grant, _: grant.epoch,
         "one_copy_loses_its_files_and_is_filled_again"),
     Bug("named_early", "the store names new copies before they have the marker",
         ((grants, "owners_change"),), _names_at_once, "a_new_copy_is_cut_off_when_it_is_full"),
