@@ -13,7 +13,7 @@ from actors.store.image_writer import WriteImage
 
 
 class ImageBacklog:
-    """Rows and events that are not in the image; one hand-over at a time, behind the log.
+    """Rows and events that are not in the image; one write at a time, behind the log.
 
     `moved`: commands were executed since, whether or not they changed anything: what the image says
     of consensus is how far this node can be a donor, and lets the others drop commands.
@@ -24,7 +24,7 @@ class ImageBacklog:
         self._events = events
         self._moved = moved
         self._writing: WriteImage | None = None
-        self._waits_for: int | None = None  # the log's record that the hand-over is held for
+        self._waits_for: int | None = None  # the log's record that the write waits for
         self._durable = 0  # the log's last record that is known to be durable
 
     def __bool__(self) -> bool:
@@ -32,7 +32,7 @@ class ImageBacklog:
 
     @property
     def is_writing(self) -> bool:
-        """Whether a hand-over has no answer yet."""
+        """Whether a write has no response yet."""
         return self._writing is not None
 
     def executed(self) -> None:
@@ -49,7 +49,7 @@ class ImageBacklog:
         self._events.extend(events)
 
     def gather(self, state: State, group: Group) -> None:
-        """Make a hand-over of all of it, with the position of consensus at this moment."""
+        """Prepare a write of all of it, with the position of consensus at this moment."""
         self._writing = WriteImage(
             rows=tuple(self._rows.values()),
             events=tuple(self._events),
@@ -62,7 +62,7 @@ class ImageBacklog:
         self._rows, self._events, self._moved = {}, [], False
         self._waits_for = group.executed_record
 
-    def hand_over(self, durable: int = 0) -> WriteImage | None:
+    def take_image(self, durable: int = 0) -> WriteImage | None:
         """Return what was gathered, once, as soon as the log is `durable` up to there."""
         self._durable = max(self._durable, durable)
         if self._waits_for is None or self._waits_for > self._durable:
@@ -71,11 +71,11 @@ class ImageBacklog:
         return self._writing
 
     def written(self) -> None:
-        """Note that the hand-over is in the image."""
+        """Note that the write is in the image."""
         self._writing = None
 
     def take_back(self) -> None:
-        """Keep what was refused for the next hand-over, below what has changed since."""
+        """Keep what was refused for the next write, below what has changed since."""
         refused, self._writing = self._writing, None
         if refused is not None:
             self._rows = {row.key: row for row in refused.rows} | self._rows

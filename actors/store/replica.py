@@ -330,7 +330,7 @@ class ConsensusReplica(LoopActor):
         """Note that a record is durable."""
         self._full_since = None
         yield from self._step(message)
-        yield from self._hand_over(message.index)
+        yield from self._send_image(message.index)
 
     @handles(NotSynced)
     def not_synced(self, message: NotSynced, context: Context) -> Effects:
@@ -443,10 +443,10 @@ class ConsensusReplica(LoopActor):
         self._write_is_due = False
         if not self._backlog.is_writing:
             self._backlog.gather(self._state, self._group)
-            yield from self._hand_over()
+            yield from self._send_image()
 
-    def _hand_over(self, durable: int = 0) -> Iterator[Effect]:
-        if image := self._backlog.hand_over(durable):
+    def _send_image(self, durable: int = 0) -> Iterator[Effect]:
+        if image := self._backlog.take_image(durable):
             yield Tell(addresses.IMAGE, image)
 
     @handles(Settle)

@@ -85,14 +85,18 @@ class Count(_Read, frozen=True):
 
 
 class FindExpired(_Read, frozen=True):
-    """Answered with the start that retention asks for: that of a batch, and at most `held`."""
+    """Find the first offset that retention keeps. The response is that offset.
+
+    Records expire if they are older than `since_ms`, or lie more than `most_bytes` before the end.
+    The record at `held` is still needed, so its whole batch and all later ones stay.
+    """
 
     since_ms: int
     most_bytes: int
     held: int
 
     def answer(self, log: TopicLog) -> object:
-        """Ask retention, then find the batch with the held record."""
+        """Find the end of the expired records, but stop at the batch of the held record."""
         start = log.retained_from(self.partition, self.since_ms, self.most_bytes)
         if start <= self.held:
             return start

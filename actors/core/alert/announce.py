@@ -25,7 +25,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
-from actors.core.alert.message import FAILED, Notice, may_have_arrived
+from actors.core.alert.message import FAILED, Bulletin, may_have_arrived
 from actors.core.alert.news import failures_for, news_for, owes_recovery, skipped_news
 from actors.core.health.assess import schedule_of
 from actors.core.health.failed_days import failed_advice
@@ -68,17 +68,17 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
     messages: dict[str, list[OwnMessage]] = {}
     for destination, hook in destinations(view).items() if known else ():
         name, secret = destination.split("/")
-        has_room, notices = room_of(view, name) > 0, []
+        has_room, bulletins = room_of(view, name) > 0, []
         for subject, health in known.items():
             last = health.announced.get(destination)
             last = last if last is not None and last.at_ms >= hook.created_ms else None
             news = news_for(view, hook, subject, health, last, now_ms) if has_room else None
             if news:
-                notices.append(_notice(view, subject, health, last := news))
+                bulletins.append(_bulletin(view, subject, health, last := news))
             if last is not None:
                 announced[subject][destination] = last
             remarks = _remarks(view, hook, destination, subject, health, news) if has_room else {}
-            notices += remarks.values()
+            bulletins += remarks.values()
             if SKIPPED in remarks or (health.skipped and destination in health.skipped.told):
                 told_of_days[subject] += (destination,)
             if health.records is not None and UNPROCESSED in remarks:
@@ -93,9 +93,9 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
                 announced[told.subject][destination] = Announced("broken", now_ms, breaks=0)
         for subject, count in left.items():
             untold[subject][destination] = count
-        if notices or failures:
-            data = {"notices": msgspec.to_builtins(notices + failures)}
-            is_more = all(_is_more(each, known, destination) for each in notices + failures)
+        if bulletins or failures:
+            data = {"notices": msgspec.to_builtins(bulletins + failures)}
+            is_more = all(_is_more(each, known, destination) for each in bulletins + failures)
             due_ms = _due_ms(view, name, secret, now_ms, is_patient=is_more)
             message = OwnMessage(ALERT_NEWS, secret, data, due_ms)
             messages.setdefault(name, []).append(message)
@@ -116,8 +116,8 @@ def announce(view: View, found: Mapping[str, HealthRecord | None], now_ms: int) 
 
 def announce_finding(view: View, txn: Txn, subject: str, finding: HealthFinding) -> Txn | None:
     """Add news for every alert that has room to the transaction that records it for good."""
-    notice = _about(view, subject)(finding.state, finding)
-    data = {"notices": msgspec.to_builtins([notice])}
+    bulletin = _about(view, subject)(finding.state, finding)
+    data = {"notices": msgspec.to_builtins([bulletin])}
     messages: dict[str, list[OwnMessage]] = {}
     for destination in destinations(view):
         name, secret = destination.split("/")
@@ -127,12 +127,12 @@ def announce_finding(view: View, txn: Txn, subject: str, finding: HealthFinding)
     return _with_deliveries(view, txn, messages, finding.at_ms)
 
 
-def _is_more(notice: Notice, known: Mapping[str, HealthRecord], destination: str) -> bool:
-    """Return whether a notice continues the failures or the records of an earlier one."""
-    health = known[notice.subject]
-    if notice.news == FAILED:
-        return health.separate_count > notice.failures
-    return notice.news == UNPROCESSED and destination in health.told_of_records
+def _is_more(bulletin: Bulletin, known: Mapping[str, HealthRecord], destination: str) -> bool:
+    """Return whether a bulletin continues the failures or the records of an earlier one."""
+    health = known[bulletin.subject]
+    if bulletin.news == FAILED:
+        return health.separate_count > bulletin.failures
+    return bulletin.news == UNPROCESSED and destination in health.told_of_records
 
 
 def _remarks(
@@ -142,8 +142,8 @@ def _remarks(
     subject: str,
     health: HealthRecord,
     news: Announced | None,
-) -> dict[str, Notice]:
-    """Return the notices of skipped days and records that a destination lacks, by news."""
+) -> dict[str, Bulletin]:
+    """Return the bulletins of skipped days and records that a destination lacks, by news."""
     findings = {}
     if health.skipped is None or destination not in health.skipped.told:
         recovers = news is not None and news.news == "recovered"
@@ -198,22 +198,22 @@ def _ledger(view: View, name: str, secret: str) -> dict[Key[Delivery], Delivery]
 
 def _failure_news(
     view: View, destination: str, hook: HookRecord, known: Mapping[str, HealthRecord]
-) -> tuple[list[Notice], dict[str, int]]:
-    """Return a destination's notices of separate failures, and how many stay untold."""
+) -> tuple[list[Bulletin], dict[str, int]]:
+    """Return a destination's bulletins of separate failures, and how many stay untold."""
     left = {
         subject: count
         for subject, health in known.items()
         if (count := _untold(view, subject, health, destination))
     }
-    notices: list[Notice] = []
+    bulletins: list[Bulletin] = []
     room = _FAILURES_EACH if left and _takes_failures(view, *destination.split("/")) else 0
     for subject in list(left):
         failures = tuple(failures_for(hook, known[subject], left[subject]))
         if 0 < len(failures) <= room:
             room -= len(failures)
             count = left.pop(subject)
-            notices.append(_about(view, subject)(FAILED, failures=count, separate=failures))
-    return notices, left
+            bulletins.append(_about(view, subject)(FAILED, failures=count, separate=failures))
+    return bulletins, left
 
 
 def _untold(view: View, subject: str, health: HealthRecord, destination: str) -> int:
@@ -239,7 +239,7 @@ def _due_ms(view: View, name: str, secret: str, now_ms: int, *, is_patient: bool
     return max(now_ms + _GATHER_MS, last_ms + _PAUSES_MS[min(recent, len(_PAUSES_MS) - 1)])
 
 
-def _notice(view: View, subject: str, health: HealthRecord, news: Announced) -> Notice:
+def _bulletin(view: View, subject: str, health: HealthRecord, news: Announced) -> Bulletin:
     schedule = schedule_of(view, subject) if news.news == "recovered" else None
     return _about(view, subject)(
         news.news,
@@ -250,9 +250,9 @@ def _notice(view: View, subject: str, health: HealthRecord, news: Announced) -> 
     )
 
 
-def _about(view: View, subject: str) -> partial[Notice]:
-    """Begin a notice with the words by which users know its subject."""
+def _about(view: View, subject: str) -> partial[Bulletin]:
+    """Begin a bulletin with the words by which users know its subject."""
     trigger = view.get(keys.trigger(keys.last(subject)))
     is_saved_job = keys.is_under(subject, keys.TRIGGERS) and trigger and trigger.record.is_manual
     noun = "saved job" if is_saved_job else ""
-    return partial(Notice, subject, subject_name(view, subject), noun=noun)
+    return partial(Bulletin, subject, subject_name(view, subject), noun=noun)

@@ -45,8 +45,8 @@ _VERBS: Final = {
 }
 
 
-class Notice(msgspec.Struct, frozen=True):
-    """The news about one subject, as a delivery stores it.
+class Bulletin(msgspec.Struct, frozen=True):
+    """The news about one subject, as a delivery stores it under the key `notices`.
 
     `failures` are those in a row. For the news `failed`, they are those since the last message, and
     `separate` lists the newest of them.
@@ -106,26 +106,26 @@ def messages_by_recipients(deliveries: Sequence[Delivery]) -> dict[tuple[str, ..
 
 
 def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
-    """Return one message for these deliveries, which are in order. A test has no notices."""
-    latest, may_repeat = _latest_notices(deliveries)
+    """Return one message for these deliveries, which are in order. A test has no bulletins."""
+    latest, may_repeat = _latest_bulletins(deliveries)
     if not latest:
         return AlertMessage("Test message from JobD", ["This alert works."])
-    notices = sorted(_without_repeats(latest), key=_rank)
-    first = notices[0]
-    if len(notices) == 1:
+    bulletins = sorted(_without_repeats(latest), key=_rank)
+    first = bulletins[0]
+    if len(bulletins) == 1:
         title, page = _headline(first), _page(first)
     else:
-        title, page = f"JobD: {_totals(notices)}", "/"
-    rows = [row for notice in notices for row in _rows(notice)]
+        title, page = f"JobD: {_totals(bulletins)}", "/"
+    rows = [row for bulletin in bulletins for row in _rows(bulletin)]
     lines = [line for line, _ in rows]
     if may_repeat:
         title, lines[0] = f"Follow-up: {title}", f"{lines[0]} {_FOLLOW_UP}"
     has_many_rows = len(rows) > 1
     logs = []
-    for notice in notices:
-        finding = notice.finding
+    for bulletin in bulletins:
+        finding = bulletin.finding
         if finding and finding.job:
-            whose = f" of {notice.name} ({finding.job})" if has_many_rows else ""
+            whose = f" of {bulletin.name} ({finding.job})" if has_many_rows else ""
             logs.append((f"The log{whose} ends:", finding))
     links = {}
     if has_many_rows:
@@ -133,25 +133,25 @@ def message_of(deliveries: Iterable[Delivery]) -> AlertMessage:
     return AlertMessage(title, lines, _tone(first), page, logs, links)
 
 
-def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]:
-    """Merge the notices about each subject, and return whether some may have arrived before.
+def _latest_bulletins(deliveries: Iterable[Delivery]) -> tuple[list[Bulletin], bool]:
+    """Merge the bulletins about each subject, and return whether some may have arrived before.
 
-    A subject has at most one notice for its state, and one for each other kind of news.
+    A subject has at most one bulletin for its state, and one for each other kind of news.
     """
-    latest: dict[tuple[str, str], Notice] = {}
+    latest: dict[tuple[str, str], Bulletin] = {}
     unconfirmed: set[tuple[str, str]] = set()
     for delivery in deliveries:
-        for notice in msgspec.convert(delivery.event.data.get("notices", ()), list[Notice]):
-            of_state, of_failures = (notice.subject, ""), (notice.subject, FAILED)
+        for bulletin in msgspec.convert(delivery.event.data.get("notices", ()), list[Bulletin]):
+            of_state, of_failures = (bulletin.subject, ""), (bulletin.subject, FAILED)
             state = latest.get(of_state)
-            breaks = notice.news == "broken" or any(not work.input for work in notice.separate)
+            breaks = bulletin.news == "broken" or any(not work.input for work in bulletin.separate)
             if state and state.news == "recovered" and breaks:  # the recovery is outdated
                 del latest[of_state]
                 if unsent := _unsent_failure(state):
                     kept = replace(state, news=FAILED, failures=1, separate=(unsent,))
                     latest[of_failures] = _merged(latest.get(of_failures), kept)
-            key = (notice.subject, notice.news) if notice.news in _BESIDE_STATE else of_state
-            latest[key] = _merged(latest.get(key), notice)
+            key = (bulletin.subject, bulletin.news) if bulletin.news in _BESIDE_STATE else of_state
+            latest[key] = _merged(latest.get(key), bulletin)
             if may_have_arrived(delivery):
                 unconfirmed.add(key)
             elif key == of_state:  # a newer state replaces the state that may have arrived
@@ -159,60 +159,63 @@ def _latest_notices(deliveries: Iterable[Delivery]) -> tuple[list[Notice], bool]
     return list(latest.values()), bool(unconfirmed)
 
 
-def _totals(notices: Iterable[Notice]) -> str:
+def _totals(bulletins: Iterable[Bulletin]) -> str:
     counts = Counter[str]()
-    for notice in notices:
-        news = "report of deleted results" if notice.subject == LOSSES else notice.news
-        counts[news] += notice.failures if notice.separate else 1
+    for bulletin in bulletins:
+        news = "report of deleted results" if bulletin.subject == LOSSES else bulletin.news
+        counts[news] += bulletin.failures if bulletin.separate else 1
     return ", ".join(f"{count} {news}" for news, count in counts.items())
 
 
-def _tone(notice: Notice) -> Literal["success", "info", "failure"]:
-    if _is_good(notice):
+def _tone(bulletin: Bulletin) -> Literal["success", "info", "failure"]:
+    if _is_good(bulletin):
         return "success"
-    return "info" if notice.news == "waiting" else "failure"
+    return "info" if bulletin.news == "waiting" else "failure"
 
 
-def _merged(earlier: Notice | None, notice: Notice) -> Notice:
-    if notice.news != FAILED:
-        return replace(notice, finding=notice.finding or (earlier or notice).finding)
-    both = (earlier, notice) if earlier else (notice,)
+def _merged(earlier: Bulletin | None, bulletin: Bulletin) -> Bulletin:
+    if bulletin.news != FAILED:
+        return replace(bulletin, finding=bulletin.finding or (earlier or bulletin).finding)
+    both = (earlier, bulletin) if earlier else (bulletin,)
     separate = listed([failure for each in both for failure in each.separate])
     count = sum(each.failures for each in both)
-    return replace(notice, finding=separate[0].finding, failures=count, separate=separate)
+    return replace(bulletin, finding=separate[0].finding, failures=count, separate=separate)
 
 
-def _unsent_failure(recovery: Notice) -> SeparateFailure | None:
+def _unsent_failure(recovery: Bulletin) -> SeparateFailure | None:
     """Return the failed run that a recovery has overtaken, if any."""
     finding = recovery.finding
     is_run = finding and finding.work and finding.state in ("failed", "expired")
     return SeparateFailure(finding, "", 1) if finding and is_run else None
 
 
-def _without_repeats(notices: list[Notice]) -> list[Notice]:
+def _without_repeats(bulletins: list[Bulletin]) -> list[Bulletin]:
     """Leave out the end of watched work whose failure is also the news of its definition."""
-    named = {failure.finding.work for each in notices for failure in each.separate}
+    named = {failure.finding.work for each in bulletins for failure in each.separate}
     named |= {
         each.finding.work
-        for each in notices
+        for each in bulletins
         if each.news == "broken" and each.finding and each.finding.state == "failed"
     }
-    return [each for each in notices if each.news != "ended" or each.subject not in named]
+    return [each for each in bulletins if each.news != "ended" or each.subject not in named]
 
 
-def _rows(notice: Notice) -> Iterator[tuple[str, str]]:
-    """Yield a notice's lines, each with the work to which it links, if any."""
-    if not notice.separate:
-        days = notice.failed_days and f" {notice.failed_days[0].upper()}{notice.failed_days[1:]}."
-        yield _line(notice) + days, notice.finding.work if notice.finding else ""
+def _rows(bulletin: Bulletin) -> Iterator[tuple[str, str]]:
+    """Yield a bulletin's lines, each with the work to which it links, if any."""
+    if not bulletin.separate:
+        days = (
+            bulletin.failed_days
+            and f" {bulletin.failed_days[0].upper()}{bulletin.failed_days[1:]}."
+        )
+        yield _line(bulletin) + days, bulletin.finding.work if bulletin.finding else ""
         return
-    if notice.is_list:
-        shown = len(notice.separate)
-        rest = f" These are the last {shown}." if shown < notice.failures else ""
-        yield f"{_headline(notice)} since the last message.{rest}", ""
-    for failure in notice.separate:
+    if bulletin.is_list:
+        shown = len(bulletin.separate)
+        rest = f" These are the last {shown}." if shown < bulletin.failures else ""
+        yield f"{_headline(bulletin)} since the last message.{rest}", ""
+    for failure in bulletin.separate:
         finding = failure.finding
-        head = f"- {finding.state.capitalize()}" if notice.is_list else _headline(notice)
+        head = f"- {finding.state.capitalize()}" if bulletin.is_list else _headline(bulletin)
         given = f" for {failure.input}" if failure.input else ""
         yield f"{head}{given}{_cause(finding)}", finding.work
 
@@ -223,54 +226,54 @@ def _cause(finding: HealthFinding) -> str:
     return f"{where}: {detail}{'' if detail.endswith(('?', '!')) else '.'}"
 
 
-def _rank(notice: Notice) -> tuple[bool, bool]:
-    return _is_good(notice), notice.news == "waiting"
+def _rank(bulletin: Bulletin) -> tuple[bool, bool]:
+    return _is_good(bulletin), bulletin.news == "waiting"
 
 
-def _is_good(notice: Notice) -> bool:
-    finding = notice.finding
-    return notice.news == "recovered" or finding is None or finding.state == "succeeded"
+def _is_good(bulletin: Bulletin) -> bool:
+    finding = bulletin.finding
+    return bulletin.news == "recovered" or finding is None or finding.state == "succeeded"
 
 
-def _headline(notice: Notice) -> str:
-    kind, _, *condition = notice.subject.split("/")
-    kind = notice.noun or kind
-    if notice.subject == LOSSES:
+def _headline(bulletin: Bulletin) -> str:
+    kind, _, *condition = bulletin.subject.split("/")
+    kind = bulletin.noun or kind
+    if bulletin.subject == LOSSES:
         return "JobD has deleted results"
-    if notice.news == "waiting":
-        return f"Run {notice.name} waits for approval ({condition[0]})"
-    if notice.is_list:
-        return f"{kind.capitalize()} {notice.name}: {notice.failures} runs failed"
-    if notice.news == "recovered" or notice.finding is None:
-        verb = "failed and has recovered" if _unsent_failure(notice) else "has recovered"
+    if bulletin.news == "waiting":
+        return f"Run {bulletin.name} waits for approval ({condition[0]})"
+    if bulletin.is_list:
+        return f"{kind.capitalize()} {bulletin.name}: {bulletin.failures} runs failed"
+    if bulletin.news == "recovered" or bulletin.finding is None:
+        verb = "failed and has recovered" if _unsent_failure(bulletin) else "has recovered"
     else:
-        state = notice.finding.state
+        state = bulletin.finding.state
         verb = "is unhealthy" if condition else _VERBS.get(state, state)
     which = f" ({condition[0].replace('_', ' ')})" if condition else ""
-    return f"{kind.capitalize()} {notice.name} {verb}{which}"
+    return f"{kind.capitalize()} {bulletin.name} {verb}{which}"
 
 
-def _line(notice: Notice) -> str:
-    line, finding = _headline(notice), notice.finding
+def _line(bulletin: Bulletin) -> str:
+    line, finding = _headline(bulletin), bulletin.finding
     if finding is None:
         return f"{line}."
-    if notice.news == "waiting":
-        command = f"To approve, run `jobctl runs approve {notice.subject.partition('/')[2]}`."
+    if bulletin.news == "waiting":
+        command = f"To approve, run `jobctl runs approve {bulletin.subject.partition('/')[2]}`."
         return f"{line}{_cause(finding) if finding.detail else '.'} {command}"
-    if notice.news == "recovered":
+    if bulletin.news == "recovered":
         return f"{line}. The problem was: {finding.detail.rstrip('.')}."
     line += _cause(finding)
-    if notice.failures > 1:
-        line += f" That makes {notice.failures} failures in a row."
-    if notice.is_flapping:
+    if bulletin.failures > 1:
+        line += f" That makes {bulletin.failures} failures in a row."
+    if bulletin.is_flapping:
         calm = duration_text(limits.ALERT_FLAP_S * 1000)
         line += f" It keeps breaking, so a recovery is reported only once it has lasted {calm}."
     return line
 
 
-def _page(notice: Notice) -> str:
-    work = notice.finding.work if notice.finding and not notice.is_list else ""
-    return _page_of(work or notice.subject)
+def _page(bulletin: Bulletin) -> str:
+    work = bulletin.finding.work if bulletin.finding and not bulletin.is_list else ""
+    return _page_of(work or bulletin.subject)
 
 
 def _page_of(key: str) -> str:

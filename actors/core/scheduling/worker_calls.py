@@ -70,10 +70,11 @@ def with_workers(
 
 
 def marked(readings: Iterable[Reading], owners: Mapping[int, str]) -> tuple[Reading, ...]:
-    """Give the processes of workers the marks of `owners`, which are by the workers' pids.
+    """Return the readings with each worker's processes attributed to one attempt or worker.
 
-    A worker and its child processes count under one mark for as long as the worker lives. Their own
-    marks are those of calls, which are often over before the next reading.
+    A process's `mark` says whose GPU memory it uses. In a worker, that mark names a call, which is
+    often over before the next reading. So a worker and its child processes get the mark of the id
+    that `owners` has for the worker's pid.
     """
 
     def owned(process: Process) -> Process:

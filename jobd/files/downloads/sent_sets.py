@@ -31,7 +31,11 @@ AskCluster = Callable[[str, str], bytes]  # returns a chunk of a set's listing; 
 
 
 class Tree:
-    """Entries that a job started with, by path. The folders in `unknown` may have had others."""
+    """The files, folders and links that a job was sent, by their paths in the job's folder.
+
+    A download compares the job's artifacts with them. If the listing of a sent set can't be found,
+    its files are missing from `entries`, and `unknown` names the folder to which it was sent.
+    """
 
     def __init__(self, entries: Mapping[str, FileEntry], unknown: tuple[str, ...] = ()) -> None:
         self.entries = entries
@@ -39,7 +43,7 @@ class Tree:
         self._links = Links(entries.values())
 
     def has(self, entry: FileEntry) -> bool:
-        """Return whether an artifact is as it was sent, or has the contents of a link that was."""
+        """Return whether an artifact equals the sent file, or the target of the sent link."""
         paths = (entry.path, self._links.resolve(entry.path) or "")
         return any(_contents(self.entries.get(path)) == _contents(entry) for path in paths)
 

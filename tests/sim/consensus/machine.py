@@ -285,7 +285,7 @@ class Machine:
         if self._unsynced:
             self.later(self.world.rng.randint(0, self.world.profile.sync_ms), self._synced)
         self.step(answer)
-        self._hand_over()
+        self._send_image()
 
     def image(self) -> Image:
         """Return the image of this moment."""
@@ -304,9 +304,9 @@ class Machine:
         if self.storage.full or self.storage.written is not None or self._gathered is not None:
             return
         self._gathered = (self.chain.executed_record, self.image())
-        self._hand_over()
+        self._send_image()
 
-    def _hand_over(self) -> None:
+    def _send_image(self) -> None:
         """Write the image behind the log, as the replica's actor does."""
         if self._gathered is None or self._gathered[0] > self.storage.log.last_index:
             return

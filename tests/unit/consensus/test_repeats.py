@@ -19,7 +19,7 @@ def test_a_repeat_leaves_the_newer_value_in_the_image() -> None:
     for index, txn in enumerate((opened, first, second, first), 1):
         list(replica._apply(Apply(index, (txn,), (0,))))
     backlog.gather(state, group)
-    image = backlog.hand_over()
+    image = backlog.take_image()
     assert image is not None
     rows = {row.key: row for row in image.rows}
     assert (rows["kv/t/k"].revision, rows["kv/t/k"].value) == (3, encode(b"new"))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from actors.core.alert.message import FAILED, Notice, message_of
+from actors.core.alert.message import FAILED, Bulletin, message_of
 from actors.model.event import Event
 from actors.model.health import HealthFinding, SeparateFailure
 from actors.model.hook import Delivery
@@ -15,7 +15,7 @@ MISSED = HealthFinding("missed", 0, "too late", work="job/j")
 
 
 def news(kind, finding=FAILURE, subject="schedule/s", **fields):
-    return Notice(subject, "s", kind, finding, **fields)
+    return Bulletin(subject, "s", kind, finding, **fields)
 
 
 def failed(given):
