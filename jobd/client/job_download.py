@@ -9,6 +9,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
 
+from actors import limits
 from actors.core.files.patterns import Patterns
 from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model.notice import Notice
@@ -25,7 +26,7 @@ from jobd.files.downloads.replaced_runs import Success
 from jobd.files.downloads.sent_sets import Sent
 from jobd.files.local_paths import artifact_paths
 from jobd.files.outcomes import Downloaded
-from jobd.files.transfer import MANY_AT_ONCE, Progress, overlapped
+from jobd.files.transfer import Progress, overlapped
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.notices import ignored_by, ignoring, mention
 
@@ -154,8 +155,8 @@ class JobDownload:
             self._warn_of_deleted_files(job)
         sent, received = self._sent(job, folder), Received(folder)
         workspace_id = job["spec"].get("workspace", {}).get("id", "") if job else ""
-        chunks = TaskChunks(self.call, self.job_id)
-        chunks.fetch_listings(sets)
+        chunks = TaskChunks(self.call, self.job_id, sets)
+        chunks.fetch_listings()
 
         def plan(files: TaskFiles) -> Download:
             workspace = None
@@ -181,7 +182,7 @@ class JobDownload:
 
         plans = list(map(plan, sets))  # a conflict in any task leaves the folder as it is
         done, tries = [], 1 if before is None else _MERGES
-        needs = zip(sets, map(Download.missing_pieces, plans), strict=True)
+        needs = map(Download.missing_pieces, plans)
         with received:
             for files, planned in zip(chunks.in_turn(needs), plans, strict=True):
                 again = partial(plan, files)
@@ -329,7 +330,7 @@ class JobDownload:
 
     def _open_all(self, tasks: list[int], attempt: int | None, **query: Any) -> list[TaskFiles]:
         opening = partial(self._open, attempt=attempt, path=tuple(self.paths), **query)
-        return list(overlapped(opening, tasks, MANY_AT_ONCE))
+        return list(overlapped(opening, tasks, limits.FOLDER_READINGS))
 
     def _folders(self, **query: Any) -> list[dict[str, Any]]:
         try:

@@ -166,7 +166,7 @@ def _context_of(job: Mapping[str, Any]) -> StrPath | None:
 
 def without_script_needs(spec: dict[str, Any]) -> dict[str, Any]:
     """Remove the requirements that the node has copied from the script's own block."""
-    from actors.core.spec.job_types.requirements import script_needs
+    from actors.core.spec.requirements import script_needs
 
     needs = script_needs(spec.get("code") or "", spec.get("environment"))
     own = [each for each in spec.get("dependencies", ()) if each not in needs.dependencies]

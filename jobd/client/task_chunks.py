@@ -49,8 +49,10 @@ class _Wanted(NamedTuple):
 class TaskChunks:
     """The chunks that have arrived for one job."""
 
-    def __init__(self, call: Call, job_id: str) -> None:
-        self._call, self._job_id = call, job_id
+    def __init__(self, call: Call, job_id: str, sets: Sequence[TaskFiles]) -> None:
+        self._call, self._job_id, self._sets = call, job_id, sets
+        has_folders = any(files.size_bytes is None for files in sets)
+        self._at_once = limits.FOLDER_READINGS if has_folders else MANY_AT_ONCE
         self._listings: dict[str, bytes] = {}
         self._arrived = ChainMap(self._listings)  # and the data of the current group
 
@@ -64,17 +66,17 @@ class TaskChunks:
 
         return read
 
-    def fetch_listings(self, sets: Sequence[TaskFiles]) -> None:
+    def fetch_listings(self) -> None:
         """Fetch the listings, and the files too if all of them together are small."""
-        with_data = sum(files.size_bytes or 0 for files in sets) <= _UNASKED_BYTES
+        with_data = sum(files.size_bytes or 0 for files in self._sets) <= _UNASKED_BYTES
         fetch = partial(self._fetch, with_data=with_data)
-        for _, chunks in overlapped(fetch, _groups(map(_Wanted, sets)), MANY_AT_ONCE):
+        for _, chunks in overlapped(fetch, _groups(map(_Wanted, self._sets)), self._at_once):
             self._listings |= chunks
 
-    def in_turn(self, needs: Iterable[tuple[TaskFiles, Sequence[Piece]]]) -> Iterator[TaskFiles]:
+    def in_turn(self, needs: Iterable[Sequence[Piece]]) -> Iterator[TaskFiles]:
         """Yield each task once the pieces that it needs have arrived, unless they are large."""
-        wanted = (_Wanted(files, self._worth_fetching(pieces)) for files, pieces in needs)
-        for group, chunks in overlapped(self._fetch, _groups(wanted), MANY_AT_ONCE):
+        wanted = map(_Wanted, self._sets, map(self._worth_fetching, needs))
+        for group, chunks in overlapped(self._fetch, _groups(wanted), self._at_once):
             self._arrived = ChainMap(chunks, self._listings)
             yield from (files for files, _ in group)
 

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -19,11 +19,13 @@ from actors.errors import JobdError
 from actors.model.workspace_files import AskedFile, HeldFile
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Call
-from jobd.files.downloads.download import Download
 from jobd.files.downloads.received import Received
 from jobd.files.workspaces.download_folders import keep_apart, take_folders
 from jobd.files.workspaces.local_workspace import LocalWorkspace
 from jobd.files.workspaces.workspace_downloads import choose
+
+if TYPE_CHECKING:  # a run that downloads nothing needn't load it
+    from jobd.files.downloads.download import Download
 
 _ASKING_S: Final = 5.0
 _FILES_IN_REQUEST: Final = 5000

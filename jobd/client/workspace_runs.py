@@ -28,7 +28,6 @@ from jobd.files.choosing.selection import check_not_home
 from jobd.files.line_endings import check_line_endings
 from jobd.files.local_paths import has_project, names_workspace
 from jobd.files.outputs import EarlierJobs
-from jobd.files.resumed_downloads import with_resumed_sets
 from jobd.files.sendings import record
 from jobd.files.sources import Source, with_sets
 from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
@@ -73,6 +72,8 @@ def _with_sets(spec: Any, start: Path, earlier: EarlierJobs, sender: Sender) -> 
         if earlier.resumed and isinstance(spec, dict) and "workspace" in spec and has_project(spec):
             mention("the job continues in another folder's workspace, which gets these files")
         if earlier.resumed and _keeps_its_folder(sender.call, spec, earlier.resumed):
+            from jobd.files.resumed_downloads import with_resumed_sets  # it loads the model
+
             shares = cache(partial(_leads_to, sender.call, earlier.resumed))
             return with_resumed_sets(spec, start, sender.send, earlier, sender.answers, shares)
         return with_sets(spec, start, sender.send, earlier)

@@ -16,7 +16,7 @@ from actors.backends.disks.disk import disk_usage
 from actors.backends.machine.memory_controller import lacks_memory_controller
 from actors.backends.machine.wsl import is_wsl
 from actors.core.cluster.heartbeat import CLOCK_SKEW, DISK_SHORT
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.placement import READ_ONLY
 from actors.core.text.sizes import size_text
 from actors.folders.windows_drive import windows_drive

@@ -29,7 +29,7 @@ def without_code(spec: dict[str, Any], file: Path) -> dict[str, Any]:
 
     The node can't see the script block of a file, so the block's keys move into the spec.
     """
-    from actors.core.spec.job_types.requirements import script_needs
+    from actors.core.spec.requirements import script_needs
 
     try:
         needs = script_needs(spec["code"], spec.get("environment"))

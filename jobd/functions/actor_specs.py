@@ -15,7 +15,7 @@ import msgspec
 
 from actors.core.python.conversion import UNCHANGED
 from actors.core.python.variables import REMOTE_MODULE
-from actors.core.spec.job_types.requirements import script_block
+from actors.core.spec.requirements import script_block
 from actors.errors import InvalidInput
 from actors.model.labels import ACTOR, ACTOR_DETACHED, ACTOR_NAMESPACE
 from actors.sent_code.local_modules import local_modules

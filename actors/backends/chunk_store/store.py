@@ -36,7 +36,7 @@ from actors.backends.chunk_store import index
 from actors.backends.chunk_store.reader import ChunkReader, chunk_path
 from actors.backends.disks.disk import disk_usage, refusing, sync_path
 from actors.backends.disks.file_copy import link
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.files.bundle import Chunk
 from actors.core.files.listing import (
     FileEntry,

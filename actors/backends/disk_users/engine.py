@@ -23,7 +23,7 @@ from actors.core.disk.disk_users import (
     RunningJobs,
     UnmeasuredError,
 )
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.text.image_names import short_name
 from actors.errors import Conflict
 from actors.model.build import is_built

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.text.sizes import size_text
 from actors.errors import JobdError, ReadOnly, StorageFailed
 from actors.folders.windows_drive import windows_drive

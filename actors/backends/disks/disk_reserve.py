@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 
 _INODES: Final = 16
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from actors import limits
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 
 
 class Share:

@@ -25,7 +25,7 @@ from actors.backends.topic_log.rewrite import Rewrite
 from actors.backends.topic_log.segments import SegmentReader, extended
 from actors.backends.topic_log.share import Share
 from actors.backends.topic_log.store import Draft, Store
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.topic.port import Backlog, LogState, Slice, Write
 from actors.errors import ReadOnly, StorageFailed
 

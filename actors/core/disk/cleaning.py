@@ -8,7 +8,7 @@ from typing import Final
 
 from actors import limits
 from actors.core.disk.disk_users import BUILD_CACHE, DiskItem, Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.text.image_names import short_name
 from actors.core.worth import Result, Worth, beyond, breaks_promise, for_room, worth_of
 from actors.model.keeping import Reason

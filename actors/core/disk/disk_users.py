@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, Protocol
 
 import msgspec
 
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.disk.workspace_paths import WorkspaceUsage
 from actors.core.worth import Result
 from actors.model.keeping import Reason

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import Final
 
 from actors.core.disk.disk_users import DiskItem
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.disk.workspace_paths import WorkspaceUsage
 from actors.errors import JobdError
 from actors.runtime import Clock

@@ -15,7 +15,7 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 
 from actors import limits
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.files.workspace_update import REPLACED
 from actors.errors import Conflict
 from actors.folders.resuming import Version, status_of, version_of

@@ -105,7 +105,7 @@ def _check_requirement(requirement: str, file: Path) -> None:
         return
     if _PLAIN.fullmatch(requirement) and name_of(requirement) != "jobd":
         return
-    from actors.core.spec.job_types.requirements import checked_dependencies
+    from actors.core.spec.requirements import checked_dependencies
 
     try:
         checked_dependencies((requirement,))

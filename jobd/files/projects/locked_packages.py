@@ -130,7 +130,7 @@ def _settings(folder: Path) -> dict[str, Any]:
 
 
 def _script_settings(script: Path) -> dict[str, Any]:
-    from actors.core.spec.job_types.requirements import script_block
+    from actors.core.spec.requirements import script_block
 
     try:
         return dict(tomllib.loads(script_block(read_text(script))).get("tool", {}).get("uv", {}))

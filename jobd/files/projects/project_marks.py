@@ -28,7 +28,7 @@ _INTERNAL: Final = {LOCAL_PROJECTS, PROJECT, PROJECT_CHOICES, WITH_CLIENT, *INST
 
 def marks_of(own: dict[str, Any], derived: dict[str, Any]) -> str:
     """Return the value of `FROM_PROJECT` for a job's own keys and those of its project."""
-    from actors.core.spec.job_types.requirements import checked_versions
+    from actors.core.spec.requirements import checked_versions
 
     listed = own["dependencies"] if isinstance(own.get("dependencies"), list | tuple) else ()
     variables = own["environment"] if isinstance(own.get("environment"), dict) else {}

@@ -31,7 +31,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors import addresses, limits
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.history.history import Batch
 from actors.core.history.history_port import HistoryLost, ReadRange, Stored, Where, Write
 from actors.errors import ActorUnavailable, JobdError, Unavailable

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 
 
 class DiskMetrics(Collector):

@@ -13,7 +13,7 @@ import pytest
 
 from actors import limits
 from actors.backends.topic_log import Sizes, TopicFiles
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.topic.batch import decode
 from actors.core.topic.port import LogState, Write
 from actors.errors import NotFound, ReadOnly

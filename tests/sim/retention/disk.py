@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 
 from actors import limits
 from actors.backends.logs.output_files import OutputFiles
-from actors.core.disk.ports import DiskUsage, StoredLog
+from actors.core.disk.ports import StoredLog
+from actors.core.disk.usage import DiskUsage
 from actors.core.files.kept import FolderSize, KeptFolder, WrittenFile
 from actors.core.files.listing import Summary
 from actors.core.files.port import ChunkUsage

@@ -14,7 +14,7 @@ from actors.backends.replica.segment_log import SegmentLog
 from actors.backends.replica.state_memory import MemoryStateStore
 from actors.core.cluster import session
 from actors.core.disk.disk_users import Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.store.state import State
 from actors.core.store.txn import Committed, Txn
 from actors.errors import ReadOnly

@@ -14,7 +14,7 @@ from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.disk.voter_copies import RUNNING_LOG, Original, ReadOutputCopy
 from actors.core.gpu.measurement import Process, Reading
 from actors.core.gpu.meter import GpuMeter

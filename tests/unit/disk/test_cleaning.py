@@ -14,7 +14,7 @@ from actors.core.attention.lost_results import bulky_results
 from actors.core.cluster.disk_conditions import disk_conditions, overdue_text
 from actors.core.cluster.peers import Peers
 from actors.core.disk.disk_users import DiskItem, Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.store.state import State
 from actors.core.worth import Result
 from actors.errors import AskTimeout, Busy, Conflict

@@ -12,7 +12,7 @@ from actors.core.disk.cleaning import (
     surplus_builds,
 )
 from actors.core.disk.disk_users import BUILD_CACHE, DiskItem, Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.worth import Result
 from tests.support.tables import table
 from tests.unit.retention.records import HOUR

@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from actors import addresses
 from actors.core.disk.disk_users import Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.scheduling.explain import forecast
 from actors.core.scheduling.room import Room
 from actors.execution.scheduler import DisksMeasured

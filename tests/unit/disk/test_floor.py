@@ -9,7 +9,7 @@ from actors.backends.disks.disk import check_room, disk_usage
 from actors.backends.disks.disk_reserve import Reserve
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.disk.disk_users import Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.errors import ConfigError
 from jobd.node.wiring.disk_space import set_floor
 from tests.support.small_disk import shrink_disk

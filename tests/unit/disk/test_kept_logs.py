@@ -10,7 +10,7 @@ from actors import limits
 from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles
 from actors.core.disk.disk_users import Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.job.keeping import why_deleted
 from actors.core.job.work import put
 from actors.core.records.retention_policy import default_policy

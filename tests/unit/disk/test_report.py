@@ -3,7 +3,7 @@
 import pytest
 
 from actors.core.disk.disk_users import DiskItem, Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.disk.workspace_paths import PathSize, WorkspaceUsage
 from actors.core.store.txn import Txn
 from actors.model import keys

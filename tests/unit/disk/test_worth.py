@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from actors import limits
 from actors.core.disk.cleaning import beyond_limits
 from actors.core.disk.disk_users import DiskItem, Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.worth import Result, Worth, beyond, for_room, in_order, worth_of
 from tests.support.properties import given, settings
 

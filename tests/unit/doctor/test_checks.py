@@ -15,7 +15,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.placement import PoolRoom
 from actors.core.scheduling.pool_report import PoolReport
 from actors.errors import ConfigError

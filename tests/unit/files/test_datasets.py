@@ -12,7 +12,7 @@ import pytest
 
 from actors import limits
 from actors.backends.directories.tree_directories import TreeDirectories
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.files import holders, references
 from actors.core.store.txn import Txn
 from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NodeUnreachable, NotFound, TooLarge

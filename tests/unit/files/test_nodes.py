@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from actors import addresses, limits
 from actors.backends.chunk_store import DiskChunks, store
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.files import references
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import FileEntry, digest_of

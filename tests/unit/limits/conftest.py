@@ -7,7 +7,7 @@ from contextlib import closing
 
 import pytest
 
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from tests.unit.limits.node import ControlledNode
 
 

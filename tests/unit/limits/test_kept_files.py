@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from tests.integration.node_process import Refused
 from tests.unit.limits.kept import DAY_S, HOUR_S, half_failed, ran, rerun
 from tests.unit.limits.kept_files import leave, send, send_file

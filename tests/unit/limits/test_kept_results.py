@@ -11,7 +11,7 @@ from actors import addresses, limits
 from actors.controllers.expiry import ExpiryHome
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.disk.disk_users import Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.records.retention_policy import stays_when_overdue
 from actors.core.store.txn import Txn
 from actors.errors import ReadOnly

@@ -15,7 +15,7 @@ from actors.core.python.difference import differences
 from actors.core.python.outline import Need, outline_of
 from actors.core.spec import job_from_mapping
 from actors.core.spec.job_types.python import PYTHON, is_warm_class
-from actors.core.spec.job_types.requirements import Needs, script_needs
+from actors.core.spec.requirements import Needs, script_needs
 from actors.errors import InvalidSpec
 from tests.unit.spec.parsing import job
 from tests.unit.tables import Fails, Says, cases, outcome

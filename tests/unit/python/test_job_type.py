@@ -9,7 +9,7 @@ import pytest
 
 from actors.core.spec.effort import TooManyStepsError, within
 from actors.core.spec.job import job_from_mapping
-from actors.core.spec.job_types.requirements import Needs, script_needs
+from actors.core.spec.requirements import Needs, script_needs
 from actors.errors import InvalidSpec
 from actors.limits import SPEC_DEPTH
 from jobd.api.jobs.written_job import written_job

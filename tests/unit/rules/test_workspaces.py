@@ -16,7 +16,7 @@ from actors.core import job
 from actors.core.cluster import node_state, session
 from actors.core.cluster.disk_conditions import disk_conditions
 from actors.core.disk.disk_users import DiskItem, Disks
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.core.disk.workspace_paths import PathSize, WorkspaceUsage
 from actors.core.job import steering
 from actors.core.job.apps.isolated_children import as_isolated_child

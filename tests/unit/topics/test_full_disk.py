@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from actors.backends.topic_log import TopicFiles
-from actors.core.disk.ports import DiskUsage
+from actors.core.disk.usage import DiskUsage
 from actors.errors import ReadOnly
 from jobd.client import Client
 from tests.integration.topic_log.conftest import append

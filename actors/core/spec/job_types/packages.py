@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from actors.core.spec.job_types.job_type import Values
-from actors.core.spec.job_types.requirements import (
+from actors.core.spec.kinds import LINE, Field, list_of, text
+from actors.core.spec.problems import Problems
+from actors.core.spec.requirements import (
     Needs,
     checked_dependencies,
     checked_versions,
     script_needs,
 )
-from actors.core.spec.kinds import LINE, Field, list_of, text
-from actors.core.spec.problems import Problems
 from actors.limits import PYTHON_DEPENDENCIES
 from actors.model.job_files import FileSource
 
