@@ -9,7 +9,7 @@ import pytest
 
 from jobd.client import Client
 from jobd.client.runner import Runner
-from tests.integration.node_process import Refused
+from tests.integration.node_process import NodeProcess, Refused
 from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.support.distant_link import distant_link
 
@@ -85,6 +85,24 @@ def test_tasks_of_any_size_arrive_whole(node, tmp_path, monkeypatch):
         assert (tmp_path / f"{task}/o").read_text().split() == [*map(str, range(1, count + 1))]
 
 
+@pytest.mark.slow
+def test_a_response_may_cover_only_some_tasks(link, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setenv("SSL_CERT_FILE", str(link.ca_file))
+    hasty = "from jobd.api.gateway import job_files as f; f._JOINING_MS, f._SETS_AT_ONCE = 0, 2"
+    node = NodeProcess(tmp_path / "data").patch(hasty)
+    try:
+        job_id = fan_out(node.start(), 5, "echo $JOBD_TASK_INDEX >o")
+        with Client(link.to_node(node.url), token=node.token) as client:
+            client.download_files(job_id, to=tmp_path, task=None)
+    finally:
+        node.end()
+    assert [(tmp_path / f"{task}/o").read_text() for task in range(5)] == [
+        f"{n}\n" for n in range(5)
+    ]
+    assert sum("chunks" in line for line in lines_of(link)) == 3
+
+
 def write_specs(folder, prefix, count):
     (folder / prefix).mkdir()
     for number in range(count):
@@ -124,7 +142,9 @@ def test_changed_specs_are_stored_in_their_order_until_one_cannot_be_sent(jobctl
     for number in (1, 2, 3, 5):
         (tmp_path / f"turn/{number}.sh").write_text(f"echo edited {number}")
     (tmp_path / "turn/4.sh").unlink()
-    items = json.loads(jobctl("apply -f turn -o json", code=78).out)
+    ran = jobctl("apply -f turn -o json", code=78)
+    assert ran.err.count("Sent 1 file") == 3, ran.err
+    items = json.loads(ran.out)
     assert [item["result"] for item in items["items"]] == ["unchanged", *["changed"] * 3]
     revisions = [node.call("GET", f"/triggers/turn{number}")["revision"] for number in range(SPECS)]
     assert max(revisions[0], *revisions[4:]) < revisions[1] < revisions[2] < revisions[3]
