@@ -7,8 +7,10 @@ import threading
 
 import pytest
 
+from actors.limits import FOLDER_READINGS
 from jobd.client import Client
 from jobd.client.runner import Runner
+from jobd.client.task_chunks import TaskFiles, _groups, _Wanted
 from tests.integration.node_process import NodeProcess, Refused
 from tests.integration.screens.pseudo_terminal import on_terminal
 from tests.support.distant_link import distant_link
@@ -41,6 +43,18 @@ def lines_of(link):
     return [request.line for request in link.requests]
 
 
+def let_meet(monkeypatch, operations, count):
+    """Hold each of these requests until so many are under way. Otherwise, the command fails."""
+    meetings, send = {name: threading.Barrier(count) for name in operations}, Runner.send
+
+    def send_together(self, asked, *rest):
+        if meeting := meetings.get(asked.request.operation):
+            meeting.wait(timeout=20)
+        return send(self, asked, *rest)
+
+    monkeypatch.setattr(Runner, "send", send_together)
+
+
 @pytest.mark.parametrize("files", [31, pytest.param(2000, marks=pytest.mark.slow)])
 def test_the_everyday_run_makes_at_most_ten_requests(jobctl, link, tmp_path, monkeypatch, files):
     monkeypatch.setattr("actors.folders.known_digests.SETTLED_NS", 0)
@@ -71,6 +85,21 @@ def test_the_tasks_of_a_download_share_their_requests(
     assert len(link.requests) <= of_one_task + more_requests, lines_of(link)
     for task in range(8):
         assert (tmp_path / f"all/{task}/o").read_text() == f"{task}{job_id}\n" * lines
+
+
+def test_the_folders_of_tasks_are_read_side_by_side(jobctl, link, node, tmp_path, monkeypatch):
+    job_id = node.submit(shell="echo $JOBD_TASK_INDEX >o", tasks=FOLDER_READINGS)
+    node.ended(job_id)
+    let_meet(monkeypatch, ["open_job_folder", "read_folder_chunks"], FOLDER_READINGS)
+    jobctl(f"job download {job_id} --folder")
+    assert (tmp_path / "1/o").read_text() == "1\n"
+    assert not any("/results" in line for line in lines_of(link))
+
+
+def test_uncollected_artifacts_share_no_request_with_collected_ones():
+    sizes = [1, 1, None, None, 1]
+    wanted = [_Wanted(TaskFiles(task, "", [], None, size)) for task, size in enumerate(sizes)]
+    assert [len(group) for group in _groups(wanted)] == [2, 1, 1, 1]
 
 
 @pytest.mark.slow
@@ -124,14 +153,7 @@ def test_the_requests_for_unchanged_specs_overlap(
         jobctl(f"apply -f {prefix}")
     jobctl(f"{verb} -f one-{verb}")
     of_one_spec = len(link.requests)
-    meetings, send = {name: threading.Barrier(SPECS) for name in overlapping}, Runner.send
-
-    def send_together(self, asked, *rest):
-        if meeting := meetings.get(asked.request.operation):
-            meeting.wait(timeout=20)
-        return send(self, asked, *rest)
-
-    monkeypatch.setattr(Runner, "send", send_together)
+    let_meet(monkeypatch, overlapping, SPECS)
     jobctl(f"{verb} -f all-{verb}")
     assert len(link.requests) == of_one_spec + (SPECS - 1) * len(overlapping), lines_of(link)
 
