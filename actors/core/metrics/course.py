@@ -12,7 +12,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import msgspec
@@ -64,18 +64,17 @@ class Setback(NamedTuple):
 
 def follow(course: Course, reading: Reading) -> None:
     """Add the epoch and the step of a line."""
-    for name, value in _counts_in(reading):
-        known = course.get(name)
-        course[name] = known.after(value) if known else Counter(value, value)
-
-
-def _counts_in(reading: Reading) -> Iterator[tuple[CounterName, float]]:
-    if reading.exact_epoch is not None:
-        yield "epoch", reading.exact_epoch
+    if (epoch := reading.exact_epoch) is not None:
+        _count(course, "epoch", epoch)
     elif reading.epoch and reading.epoch.is_named:
-        yield "epoch", reading.epoch.number
+        _count(course, "epoch", reading.epoch.number)
     if reading.step is not None and reading.values:
-        yield "step", reading.step
+        _count(course, "step", reading.step)
+
+
+def _count(course: Course, name: CounterName, value: float) -> None:
+    known = course.get(name)
+    course[name] = known.after(value) if known else Counter(value, value)
 
 
 def joined(courses: Iterable[Course]) -> Course:

@@ -19,7 +19,7 @@ _LOSSES: Final = ("loss", "logloss", "mlogloss")
 _LOWER: Final = (*_LOSSES, "perplexity", "ppl", "mae", "mse", "rmse", "wer", "cer", "nll")
 _HIGHER: Final = ("acc", "accuracy", "f1", "auc", "recall", "reward", "bleu", "iou", "psnr")
 _SIGNS: Final = ("%|", "/step", "it/s", "s/it", "epoch", "= failures =", "= errors =")
-_MARKS: Final = tuple(each.encode() for each in (REPORT_PREFIX, *_SIGNS, *_LOWER, *_HIGHER))
+_MARKS: Final = tuple(each.encode() for each in (*_LOWER, REPORT_PREFIX, *_SIGNS, *_HIGHER))
 _WORDS: Final = re.compile(r"f1(?!\d)|[a-z]+")
 # In the order of their use for choosing a model. A line with `best` repeats an earlier value.
 _SPELLINGS: Final = {

@@ -90,7 +90,8 @@ def curve_of(
     """Return the curve for a number, given the names on its line. This may rename another curve."""
     name, phase = printed.name, printed.phase
     others = [each for each in line if each != name]
-    source = sources.setdefault(name, Source(phase, others[:_NEIGHBORS], name in curves))
+    if (source := sources.get(name)) is None:
+        source = sources[name] = Source(phase, others[:_NEIGHBORS], name in curves)
     if (source.phase or "train") == (phase or "train"):
         is_other_loop = not (phase or phase_in(name)) and _are_unrelated(source.neighbors, others)
         return f"{name}_2" if is_other_loop and better_end(name) else name
@@ -107,7 +108,8 @@ def curve_of(
 def _are_unrelated(first: list[str], second: list[str]) -> bool:
     """Return whether two lines without a phase have so little in common that they differ in it."""
     return (
-        min(len(first), len(second)) > 1
+        len(first) > 1
+        and len(second) > 1
         and set(first).isdisjoint(second)
         and set(map(phase_in, (*first, *second))) <= {"", "best"}
     )

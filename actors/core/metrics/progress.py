@@ -89,9 +89,11 @@ class Bars(msgspec.Struct):
 
     def epoch_of(self, reading: Reading) -> float | None:
         """Return the epoch of the numbers in the last line: its own, or that of its heading."""
+        if (exact := reading.exact_epoch) is not None:
+            return exact
         heading = self.epoch if self.epoch and not self.epoch.has_results else None
         named = reading.epoch or heading
-        return named.number if named and reading.exact_epoch is None else reading.exact_epoch
+        return named.number if named else None
 
     def _is_nested(self, now: Completion, moves_up: bool) -> bool:
         """tqdm draws a nested bar for the last time in the outer row."""

@@ -70,6 +70,9 @@ _EPOCHS: Final = re.compile(
     r"""epochs['"]? ?[=:] *+|\btraining for (?=\d+ epochs))(\d{1,9})(?![\w/]|\.\d*[1-9])""",
     re.IGNORECASE | re.ASCII,
 )
+# Text that is removed before the search, and lines in which further digits matter.
+_IRREGULAR: Final = re.compile(rb"\x1b|HTTP/|(?i:epochs|nan)")
+_COUNT_DIGITS: Final = 15
 
 
 class Completion(msgspec.Struct, frozen=True, array_like=True):
@@ -118,8 +121,21 @@ class Reading(NamedTuple):
     @property
     def exact_epoch(self) -> float | None:
         """The epoch among the line's numbers, which may be a fraction."""
-        numbers = (each.number for each in self.values if each.name.lower() == "epoch")
-        return next(filter(_is_count, numbers), None)
+        for value in self.values:
+            if value.name.lower() == "epoch" and _is_count(value.number):
+                return value.number
+        return None
+
+
+class Layout(NamedTuple):
+    """The places in a line of its numbers (by the start of their names) and of its step.
+
+    Only the digits in the `significant` places can change what else `guessed` finds.
+    """
+
+    numbers: dict[int, slice]
+    step: slice
+    significant: list[slice]
 
 
 def reported(line: bytes) -> Reading | None:
@@ -156,9 +172,7 @@ def guessed(line: bytes, *, is_training: bool = False) -> Reading:
     In the log of a training, a name such as `val_dice` needs no loss beside it.
     """
     text = _REQUEST.sub("", without_escapes(line).decode(errors="replace"))
-    bar = _TQDM.search(text) or _KERAS.match(text) or _TQDM_WITHOUT_TOTAL.search(text)
-    if bar is None and text.startswith("Epoch "):
-        bar = _LIGHTNING_RICH.search(text)
+    bar = _bar_in(text)
     # In `Epoch 1:  50%|`, the percentage is not the value of a name.
     rest = f"{text[: bar.start()]}|{text[bar.end('total') :]}" if bar else text
     values, step = _numbers(rest, is_bar=bar is not None)
@@ -175,6 +189,38 @@ def guessed(line: bytes, *, is_training: bool = False) -> Reading:
     reading = Reading(values, step=step, is_bar=text.startswith(_RICH_COLUMN))
     reading = _with_steps(reading, text) if values else reading
     return _with_epochs(reading, text) if "epoch" in text.lower() else reading
+
+
+def layout_of(shape: bytes) -> Layout | None:
+    """Return the layout of a line whose digits are all 1, unless it needs to be read in full."""
+    if not shape.isascii() or _IRREGULAR.search(shape):
+        return None
+    text = shape.decode()
+    if _bar_in(text):
+        return None
+    pairs = list(_PAIR.finditer(text))
+    steps = {pair.span(3) for pair in pairs if pair[1].lower() in _STEPS}
+    significant = [pair.span(1) for pair in pairs if "1" in pair[1]]
+    if epoch := _EPOCH.search(text):
+        significant.append(epoch.span())
+    if (counted := _STEP_OF.search(text)) and counted["last"]:
+        steps.add(counted.span("number"))
+        significant.append(counted.span("last"))
+    step = slice(*steps.pop()) if steps else slice(0)
+    if steps or text[step].strip("1") or len(text[step]) > _COUNT_DIGITS:
+        return None
+    numbers = {pair.start(): slice(*pair.span(3)) for pair in pairs}
+    return Layout(numbers, step, [slice(*span) for span in significant])
+
+
+def _bar_in(text: str) -> re.Match[str] | None:
+    has_clock = "[" in text  # which is cheaper to rule out than a bar of tqdm
+    bar = (_TQDM.search(text) if has_clock else None) or _KERAS.match(text)
+    if bar is None and has_clock:
+        bar = _TQDM_WITHOUT_TOTAL.search(text)
+    if bar is None and text.startswith("Epoch "):
+        bar = _LIGHTNING_RICH.search(text)
+    return bar
 
 
 def _lists_settings(text: str) -> bool:

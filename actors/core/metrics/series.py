@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from itertools import groupby
-from operator import attrgetter
 
 import msgspec
 
@@ -47,13 +46,25 @@ def _thinned(points: list[Point]) -> list[Point]:
     """Keep both ends and, of each equal stretch, the extremes and the first non-finite value."""
     # With powers of two, a later stretch consists of whole earlier stretches.
     shift = (points[-1].number // (limits.METRIC_POINTS // 4)).bit_length()
-    kept = {points[0], points[-1]}
-    for _, group in groupby(points, lambda point: point.number >> shift):
-        stretch = list(group)
-        if finite := [point for point in stretch if not isinstance(point.value, str)]:
-            kept.update(pick(finite, key=attrgetter("value")) for pick in (min, max))
-        kept.update([point for point in stretch if isinstance(point.value, str)][:1])
-    return sorted(kept, key=attrgetter("number"))
+    kept = {points[0].number, points[-1].number}
+    for _, stretch in groupby(points, lambda point: point.number >> shift):
+        kept.update(_notable(stretch))
+    return [point for point in points if point.number in kept]
+
+
+def _notable(stretch: Iterable[Point]) -> tuple[int, int, int]:
+    """Return the numbers of the first lowest, highest and non-finite points, or -1 for none."""
+    low, high = math.inf, -math.inf
+    lowest = highest = non_finite = -1
+    for point in stretch:
+        if isinstance(value := point.value, str):
+            non_finite = point.number if non_finite < 0 else non_finite
+            continue
+        if value < low:
+            low, lowest = value, point.number
+        if value > high:
+            high, highest = value, point.number
+    return lowest, highest, non_finite
 
 
 def metric_of(name: str, values: list[MetricValue]) -> Metric:

@@ -9,6 +9,7 @@ from typing import Final, Protocol
 import msgspec
 
 from actors import limits
+from actors.core.metrics.alike_lines import guessed_in_training
 from actors.core.metrics.course import Course, follow
 from actors.core.metrics.line_index import LineIndex, LineMark
 from actors.core.metrics.names import detail, importance, may_have_metrics
@@ -166,7 +167,7 @@ class LogSummary(msgspec.Struct):
             for each in reading.values:
                 self._add(each.name, each.number, reading, reading.exact_epoch)
         elif not (self.is_exact or self.in_test_failure):
-            self._guess(guessed(line, is_training=bool(self.sources)))
+            self._guess(guessed_in_training(line) if self.sources else guessed(line))
 
     def _paced(self, now: Completion) -> Completion:
         """Estimate the time left from this attempt's pace, because a resumed job starts midway."""
