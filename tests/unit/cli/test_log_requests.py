@@ -11,6 +11,7 @@ from actors.core.job import Ending
 from actors.errors import NodeUnreachable
 from jobd.api.base import log_cursor
 from jobd.api.gateway.reads import Reads
+from jobd.cli.jobs.several_logs import print_logs
 from jobd.client import AsyncClient, Client
 from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.runner import Runner
@@ -142,3 +143,44 @@ def test_the_jobs_of_a_run_are_read_at_the_same_time(served, jobctl, monkeypatch
     monkeypatch.setattr(Runner, "send", send_together)
     ran = jobctl("logs", f"run/{run}", *flags, code=0)
     assert (ran.text.split(), ran.err.count("==> demo/s")) == (job_ids, TASKS)
+
+
+@pytest.fixture
+def running_step(served):
+    """A run, and the attempt of its only step, which has written a line."""
+    put(served, b"name: demo\njobs: {one: {type: command, cmd: a}}")
+    run = trigger(served)
+    advance(served, run)
+    attempt = served.do(served.node.start, served.api("GET", "/jobs").json["items"][0]["id"])
+    served.do(served.node.write_log, attempt, b"early\n")
+    return run, attempt
+
+
+def test_a_running_step_is_followed_to_its_end(served, jobctl, running_step, monkeypatch):
+    (run, attempt), listen = running_step, Runner.listen
+
+    def finish_and_listen(self, asked, *more):
+        served.do(served.node.write_log, attempt, b"late\n")
+        served.do(served.node.end, attempt, Ending("succeeded", "exit", 0))
+        advance(served, run)
+        return listen(self, asked, *more)
+
+    def print_once(*arguments, **options):
+        print_logs(*arguments, **options)
+        assert served.api("GET", f"/runs/{run}").json["state"] == "succeeded"
+
+    monkeypatch.setattr(Runner, "listen", finish_and_listen)
+    monkeypatch.setattr("jobd.cli.pipelines.run_logs.print_logs", print_once)
+    assert jobctl("logs", "-f", f"run/{run}", code=0).text == "early\nlate\n"
+
+
+def test_a_step_is_printed_as_far_as_it_could_be_read(jobctl, running_step, monkeypatch):
+    read = Reads.log
+
+    async def log(self, job_id, task, attempt, from_seq, *args, **more):
+        if from_seq:
+            raise NodeUnreachable.at("n2", "its log")
+        return await read(self, job_id, task, attempt, from_seq, *args, **more)
+
+    monkeypatch.setattr(Reads, "log", log)
+    assert jobctl("logs", f"run/{running_step[0]}", code=70).text == "early\n"
