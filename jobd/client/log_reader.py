@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any, Final, Generic, TypeAlias, TypeVar
 
 from actors.errors import NotFound, Unavailable
+from actors.limits import LIST_ITEMS
 from jobd.api.base.exchange import ApiItem
 from jobd.api.base.log_cursor import LogCursor
 from jobd.client.endpoints import Ops
@@ -21,7 +22,6 @@ from jobd.client.operation import ItemStream, Operation
 T = TypeVar("T")
 Page: TypeAlias = dict[str, Any]
 
-PAGE_LINES: Final = 500  # the most that a request gives
 _REQUESTS_BEFORE_STREAM: Final = 2  # a running task needs a second page to find its end
 
 
@@ -45,7 +45,7 @@ def read_log(
     pages, requests = _Pages(rest, tasks, tail, items_of), 0
     while not pages.is_over:
         query = pages.cursor.query(attempt, tail) | filters
-        yield pages.take((yield Ops.read_logs(job_id, limit=PAGE_LINES, **query)))
+        yield pages.take((yield Ops.read_logs(job_id, limit=LIST_ITEMS, **query)))
         requests += 1
         if requests == _REQUESTS_BEFORE_STREAM and not pages.is_over:
             # A node of 0.9.0 lacks the stream. If anything else is missing, the next page says so.

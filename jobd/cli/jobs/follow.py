@@ -23,7 +23,6 @@ from jobd.cli.base.progress import telling_why
 from jobd.cli.base.stdio import output_is_lost
 from jobd.cli.jobs.log_copy import LogCopy
 from jobd.client.endpoints import Ops
-from jobd.client.log_reader import Page, read_log
 from jobd.client.lost_data import expired_log
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
@@ -79,8 +78,12 @@ def follow_log(
                     break
 
 
-def written_pages(client: Client, job_id: str, tasks: range, **query: Any) -> Iterator[Page]:
+def written_pages(
+    client: Client, job_id: str, tasks: range, **query: Any
+) -> Iterator[dict[str, Any]]:
     """Yield the pages of some tasks' logs so far. `query` is that of `read_log`."""
+    from jobd.client.log_reader import read_log  # `jobctl run` doesn't need it
+
     return client.items(read_log(job_id, tasks, lambda page: [page], **query))
 
 

@@ -9,6 +9,7 @@ from itertools import takewhile
 from typing import Any, Final
 
 from actors.errors import JobdError
+from actors.limits import LIST_ITEMS
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.words import capitalized, joined, short
 from jobd.cli.base.job_text import display_name
@@ -19,7 +20,6 @@ from jobd.cli.base.status_line import StatusLine
 from jobd.cli.jobs.follow import end_open_line, write_record
 from jobd.cli.jobs.log_warnings import LogWarnings, warning_in
 from jobd.client.endpoints import Ops
-from jobd.client.log_reader import PAGE_LINES
 from jobd.client.retry import without_waiting
 
 _HELD_RECORDS: Final = 30
@@ -72,7 +72,7 @@ class Narrator:
                         self._draw(record)
 
     def _new_records(self) -> list[dict[str, Any]]:
-        query = {"attempt": 1, "from": self._next_record, "limit": PAGE_LINES}
+        query = {"attempt": 1, "from": self._next_record, "limit": LIST_ITEMS}
         page = self._client.call(Ops.read_logs(self._job_id, **query))
         self._next_record = page["next_from"]
         return list(page["items"])
