@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Final, Protocol
 
 from actors.core.files.settling import Cut, Settling, Stamps, names
@@ -64,7 +65,10 @@ class _Copier:
     async def copy_after(self, pause_s: float, await_turn: Turn | None) -> bool:
         """Make a copy if anything has changed. Return False if it had to leave a save for later."""
         if (settling := self._settling) is None:
-            settling = self._settling = Settling(await self._state.look(), self._rest_s)
+            start: Stamps = {}
+            with suppress(OSError):  # only a look after the pause may fail, or nothing would wait
+                start = await self._state.look()
+            settling = self._settling = Settling(start, self._rest_s)
         await asyncio.sleep(pause_s)
         await self._look(settling, pause_s)
         if not settling.is_outdated():

@@ -57,6 +57,20 @@ def an_hour_of(monkeypatch):
     return play
 
 
+def test_an_outage_at_the_start_delays_only_its_own_copies(an_hour_of):
+    failures = []
+
+    def sizes_at(second):
+        if second < 90 and len(failures) < 1000:  # the limit ends a loop that never pauses
+            failures.append(second)
+            raise OSError("the pool can't be reached")
+        return {"last.pt": 1}
+
+    job = an_hour_of(sizes_at, until_s=180)
+    assert failures == [0, 60] and len(job.notes) == 1
+    assert job.last == {"last.pt": 1}
+
+
 @pytest.mark.parametrize("name", ["out/{}.json", "llama3/{:x}x/answer.json"])
 def test_a_batch_with_a_file_for_each_item_is_copied_in_every_interval(an_hour_of, name):
     def sizes_at(second):
