@@ -7,7 +7,10 @@ KUBERNETES = {
     "a build": ("--build . --build-arg V=1 --send .", "--image IMAGE --send ."),
     "a port": (f"--image x --send . -p 80 {TRAIN}", f"--image x --send . {TRAIN}"),
     "a volume": (f"--send . -v cache:cache {TRAIN}", f"--send . {TRAIN}"),
-    "a resumable /": (f"--image x --resumable -w / {TRAIN}", f"--image x --resumable {TRAIN}"),
+    "a resumable /": (
+        f"--image x --send . --resumable -w / {TRAIN}",
+        f"--image x --send . --resumable {TRAIN}",
+    ),
     "a dataset": (f"--send . --dataset words --isolated {TRAIN}", f"--send . {TRAIN}"),
 }
 RAY = {

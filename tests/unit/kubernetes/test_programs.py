@@ -6,9 +6,13 @@ import pytest
 from msgspec.structs import replace
 
 from actors.backends.job_supervisor.pools.kubernetes.default_image import UV_IMAGE, default_image
-from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder, pod_manifest
-from actors.backends.job_supervisor.pools.kubernetes.programs import as_container
-from actors.backends.job_supervisor.pools.port import Handover
+from actors.backends.job_supervisor.pools.kubernetes.manifest import (
+    Holder,
+    awaits_files,
+    pod_manifest,
+)
+from actors.backends.job_supervisor.pools.kubernetes.programs import as_container, with_image_remedy
+from actors.backends.job_supervisor.pools.port import End, Handover
 from actors.core.python.variables import PROJECT_PYTHON
 from actors.core.supervisor.launch import InPool, Launch, Packages
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
@@ -43,6 +47,17 @@ def test_a_plain_command_needs_no_installation():
     containers = containers_of(COMMAND)
     assert "jobd-install" not in containers
     assert containers["job"]["command"][-2:] == ["python", "train.py"]
+
+
+def test_only_a_command_with_an_input_waits_for_files():
+    assert not awaits_files(COMMAND, [])
+    assert awaits_files(replace(COMMAND, input_json=b"1"), [])
+
+
+def test_a_failed_pull_of_the_pools_image_names_only_the_pools_setting():
+    end = End("spawn", "the image x can't be pulled; check the job's `image`", obstacle="image")
+    remedy, cause = with_image_remedy(end, COMMAND).detail.split("; ")
+    assert ("the pool's `image`" in remedy, cause) == (True, "the image x can't be pulled")
 
 
 def test_a_project_is_installed_with_all_that_its_job_has_and_in_the_pools_image():
