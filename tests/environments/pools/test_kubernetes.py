@@ -1,4 +1,7 @@
-"""A real node hands jobs to a real Kubernetes cluster. The stage `kubernetes` has more tests."""
+"""A real node hands jobs to a real Kubernetes cluster. The stage `kubernetes` has more tests.
+
+A Pod takes seconds to start, so CI runs some scenarios only on Ray.
+"""
 
 import pytest
 
@@ -20,15 +23,24 @@ def node(tmp_path_factory):
 
 
 class TestJobs(scenarios.Jobs):
-    pass
+    @pytest.mark.thorough
+    def test_the_artifacts_of_a_held_attempt_are_kept(self, node):
+        super().test_the_artifacts_of_a_held_attempt_are_kept(node)
+
+    @pytest.mark.thorough
+    def test_a_scheduled_pipeline_passes_outputs_and_retries(self, node):
+        super().test_a_scheduled_pipeline_passes_outputs_and_retries(node)
 
 
+@pytest.mark.thorough  # unit/kubernetes/test_volumes.py runs the sidecar's script
 class TestRelativeVolumes(VolumeScenarios):
     placement = "--pool", POOL
 
 
 class TestFaults(scenarios.Faults):
-    pass
+    @pytest.mark.thorough
+    def test_a_resume_can_choose_the_older_of_two_copies(self, node):
+        super().test_a_resume_can_choose_the_older_of_two_copies(node)
 
 
 def test_a_job_whose_pod_is_deleted_before_its_start_runs_once(node):
