@@ -6,6 +6,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from actors.backends.job_supervisor.pools.kubernetes.script import TOP
 from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import FolderTerms, Work
@@ -71,7 +72,7 @@ def test_a_change_of_user_costs_no_files(holder, changes_user, tmp_path):
 
 
 def test_a_job_that_has_left_root_cannot_write_the_sidecars_files(holder, changes_user):
-    line = 'for top in /proc/*/root/carried; do [ -w "$top" ] && echo open || ls "$top/user"; done'
+    line = f'for top in /proc/*/root{TOP}; do [ -w "$top" ] && echo open || ls "$top/user"; done'
     run(holder, "", container=changes_user(f"sleep 2; {line}"))
     assert b"/carried/user\n" in holder.logs[KEY] and b"open" not in holder.logs[KEY]
 
