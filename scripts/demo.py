@@ -147,7 +147,9 @@ def begin_sweep(client: Client, sweep: str) -> list[str]:
 def interrupt(client: Client, job_id: str) -> None:
     """Stop a training job once it has made some progress, and put it back in the queue."""
     while client.call(Ops.get_job(job_id, until="running").waiting(30))["state"] == "running":
-        if any("loss" in line["text"] for line in client.call(Ops.read_logs(job_id))["items"]):
+        if any(
+            "loss" in (line["text"] or "") for line in client.call(Ops.read_logs(job_id))["items"]
+        ):
             client.call(Ops.hold_job(job_id))
             while client.call(Ops.get_job(job_id))["state"] == "running":
                 time.sleep(0.05)

@@ -7,7 +7,7 @@ import math
 import sys
 from collections.abc import Callable, Iterable
 from contextlib import nullcontext
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -42,7 +42,7 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.cli.jobs.follow import poll
 from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.several_logs import print_logs
-from jobd.cli.pipelines.run_ending import end_run
+from jobd.cli.pipelines.run_ending import end_broadcast
 from jobd.cli.specs.broadcast_spec import broadcast_options, make_broadcast
 from jobd.cli.specs.spec_command import ARGV, SpecCommand
 from jobd.cli.verbs.targets import OPEN_BROADCAST
@@ -51,10 +51,18 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        BroadcastDetailJson,
+        BroadcastJson,
+        NodeResultJson,
+    )
+
+
 _ENDED: Final = ("succeeded", "failed", "cancelled")
 _GROUPS: Final = ("ok", "failed", "missing", "pending")
 _COLOURS: Final = {"ok": "green", "running": "cyan", "failed": "red", "missing": "yellow"}
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[BroadcastJson], ...]] = (
     ("ID", lambda item: item["group_id"]),
     ("NAME", lambda item: item["name"]),
     ("STATE", state),
@@ -62,7 +70,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("REDUCE", lambda item: item["strategy"]),
     ("AGE", lambda item: age(item["created_at"])),
 )
-_NODES_LAYOUT: Final = Layout(
+_NODES_LAYOUT: Final[Layout[NodeResultJson]] = Layout(
     cells={
         "STATE": cells.state(),
         "JOB": cells.short_id("job"),
@@ -70,14 +78,14 @@ _NODES_LAYOUT: Final = Layout(
     },
     shorten=("OUTPUT",),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[BroadcastJson]] = Layout(
     cells={"ID": cells.short_id("group_id"), "STATE": cells.state()},
     drop=("REDUCE",),
     shorten=("NAME",),
     empty="No broadcasts were found.",
     create="jobctl broadcast run --wait -- uname",
 )
-_WIDE: Final[tuple[Column, ...]] = (("DETAIL", lambda item: item["detail"]),)
+_WIDE: Final[tuple[Column[BroadcastJson], ...]] = (("DETAIL", lambda item: item["detail"]),)
 
 
 @click.group(cls=KindGroup)
@@ -184,18 +192,22 @@ def logs(
     """
     client = session.client
     body = _ended(client, group_id, None) if follow else client.call(Ops.get_broadcast(group_id))
-    nodes = [node for group in _GROUPS for node in body[group] if node["job"]]
-    names = {node["job"]: node["name"] for node in sorted(nodes, key=lambda node: node["name"])}
+    nodes = sorted(
+        (node for group in _GROUPS for node in body[group]), key=lambda node: node["name"]
+    )
+    names = {node["job"]: node["name"] for node in nodes if node["job"]}
     print_logs(session, names, follow=False, since=since, tail=tail)
 
 
-def wait(session: Session, group_id: str, deadline: float | None) -> tuple[dict[str, Any], int]:
+def wait(
+    session: Session, group_id: str, deadline: float | None
+) -> tuple[BroadcastDetailJson, int]:
     """Wait for broadcasts to finish, and exit with 0 only if they all succeed."""
     ended = _ended(session.client, group_id, deadline)
-    return ended, end_run(session.client, ended | {"id": group_id}, "broadcast")
+    return ended, end_broadcast(ended)
 
 
-def _ended(client: Client, group_id: str, deadline: float | None) -> dict[str, Any]:
+def _ended(client: Client, group_id: str, deadline: float | None) -> BroadcastDetailJson:
     read, remedy = Ops.get_broadcast(group_id), f"`jobctl get {group_id}` shows its nodes."
     with outlasting(deadline_s=deadline or math.inf):
         return poll(client, read, _ENDED, deadline, what=f"broadcast {group_id}", remedy=remedy)
@@ -215,7 +227,7 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
 def _follow(client: Client, group_id: str, form: str) -> None:
     """Show a broadcast at its end, on a terminal meanwhile too, and exit as it did."""
     is_live = form in ("table", "wide") and sys.stdout.isatty()
-    nodes: dict[str, Any] = {}
+    nodes: dict[str, NodeResultJson] = {}
     with (
         staying_with(group_id, "broadcast"),
         Screen() if is_live else nullcontext() as screen,
@@ -230,26 +242,30 @@ def _follow(client: Client, group_id: str, form: str) -> None:
                 break
     if not is_live:
         _print(form, data)
-    raise SystemExit(end_run(client, data | {"id": group_id}, "broadcast"))
+    raise SystemExit(end_broadcast(data))
 
 
-def _print(form: str, body: dict[str, Any]) -> None:
+def _print(form: str, body: BroadcastDetailJson) -> None:
     if form in ("table", "wide"):
         print_lines(broadcast_lines(body, form))
     else:
         print_one(form, body, name=f"broadcast/{body['group_id']}")
 
 
-def broadcast_lines(body: dict[str, Any], form: str = "table") -> list[str]:
+def broadcast_lines(body: BroadcastDetailJson, form: str = "table") -> list[str]:
     """Return a broadcast as its state, a table of its nodes, and its result."""
     return _lines(body, [node for group in _GROUPS for node in body[group]], form)
 
 
 def _lines(
-    body: dict[str, Any], nodes: Iterable[dict[str, Any]], form: str, *, with_summary: bool = True
+    body: BroadcastDetailJson,
+    nodes: Iterable[NodeResultJson],
+    form: str,
+    *,
+    with_summary: bool = True,
 ) -> list[str]:
     counts = ", ".join(f"{n} {group}" for group in _GROUPS if (n := body["counts"][group]))
-    columns: tuple[Column, ...] = (
+    columns: tuple[Column[NodeResultJson], ...] = (
         ("NODE", lambda node: node["name"]),
         ("STATE", lambda node: coloured(node["state"], _COLOURS.get(node["state"]))),
         ("JOB", lambda node: node["job"]),
@@ -267,7 +283,7 @@ def _lines(
     return sections(first, table, results)
 
 
-def _results(body: dict[str, Any], as_text: Callable[[Any], str]) -> list[str]:
+def _results(body: BroadcastDetailJson, as_text: Callable[[Any], str]) -> list[str]:
     lines = []
     if body["state"] == "succeeded":
         lines.append(f"{body['strategy']}: {as_text(body['result'])}")
@@ -278,7 +294,7 @@ def _results(body: dict[str, Any], as_text: Callable[[Any], str]) -> list[str]:
     return lines
 
 
-def _outcome(node: dict[str, Any]) -> str:
+def _outcome(node: NodeResultJson) -> str:
     if node["output_omitted"]:
         return "too large to show; run `jobctl job output JOB`"
     if line := node.get("last_line"):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -28,14 +28,18 @@ from jobd.client.lost_data import is_from_oldest, lost_events
 from jobd.client.operation import Operation
 from jobd.client.short_ids import SUBJECT_NOUNS, full_subject
 
-_EVENTS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import EventJson, EventPageJson
+
+
+_EVENTS: Final[tuple[Column[EventJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("TIME", lambda item: item["time"]),
     ("TYPE", lambda item: item["type"]),
     ("SUBJECT", lambda item: item["subject"]),
     ("DATA", lambda item: cell(item["data"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[EventJson]] = Layout(
     cells={
         "TIME": cells.when("time", seconds=True),
         "SUBJECT": lambda event: _subject(event),
@@ -144,13 +148,13 @@ def tail(
     tail_events(session.client, form, query)
 
 
-def _subject(event: dict[str, Any]) -> str:
+def _subject(event: EventJson) -> str:
     """Shorten only the ids that --subject accepts in their short form."""
     subject: str = event["subject"]
     return short(subject) if subject.partition("/")[0] in SUBJECT_NOUNS else subject
 
 
-def _data(event: dict[str, Any]) -> str:
+def _data(event: EventJson) -> str:
     data = event["data"]
     if event["type"].startswith("jobd:"):  # its ids would leave no room for the rest
         data = {key: value for key, value in data.items() if value and not is_id(str(value))}
@@ -160,7 +164,7 @@ def _data(event: dict[str, Any]) -> str:
 def print_events(
     client: Client,
     form: str,
-    listed: Operation[Any],
+    listed: Operation[EventPageJson],
     after: str | None,
     *,
     from_oldest: bool = False,
@@ -183,6 +187,7 @@ def tail_events(client: Client, form: str, query: dict[str, Any]) -> None:
     """Print events as they come, a line each, until Ctrl-C."""
     # With a position from the start, no event is lost if the stream moves before its first one.
     after = query["after"] or last_event_id(client.call(Ops.get_status())["revision"])
+    data: EventJson
     for name, _, data in client.stream(Ops.stream_events(**query | {"after": after})):
         if name == "gap":
             note("jobctl: some events are no longer kept")
@@ -191,7 +196,7 @@ def tail_events(client: Client, form: str, query: dict[str, Any]) -> None:
         elif form == "name":
             click.echo(f"event/{data['id']}")
         elif is_screen(form):
-            texts = [_LAYOUT.cells.get(title, value)(data) for title, value in _EVENTS]
+            texts = [_LAYOUT.cells.get(title, value)(data) or "" for title, value in _EVENTS]
             print_lines([shortened("  ".join(texts), screen_width())])
         else:
-            print_lines(["  ".join(value(data) for _, value in _EVENTS)])
+            print_lines(["  ".join(value(data) or "" for _, value in _EVENTS)])

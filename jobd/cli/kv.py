@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -25,16 +25,20 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
 
-_KEYS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import KvItemJson, NamespaceJson
+
+
+_KEYS: Final[tuple[Column[KvItemJson], ...]] = (
     ("KEY", lambda item: item["key"]),
     ("REVISION", lambda item: str(item["revision"])),
     ("BYTES", lambda item: str(item["size_bytes"])),
 )
-_NAMESPACES: Final[tuple[Column, ...]] = (
+_NAMESPACES: Final[tuple[Column[NamespaceJson], ...]] = (
     ("NAMESPACE", lambda item: item["name"]),
     ("KEYS", lambda item: str(item["keys"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[KvItemJson]] = Layout(
     cells={"BYTES": cells.size()},
     titles={"BYTES": "SIZE"},
     drop=("REVISION",),
@@ -97,9 +101,9 @@ def list_values(
     if namespace is None:
         if prefix:
             raise click.UsageError("--prefix needs a NAMESPACE")
-        body = read_list(session.client, Ops.list_namespaces(limit=limit, cursor=cursor), form)
-        layout = Layout(empty=_LAYOUT.empty, create=_LAYOUT.create)
-        print_items(form, body, kind="kv", columns=_NAMESPACES, key="name", layout=layout)
+        page = read_list(session.client, Ops.list_namespaces(limit=limit, cursor=cursor), form)
+        layout: Layout[NamespaceJson] = Layout(empty=_LAYOUT.empty, create=_LAYOUT.create)
+        print_items(form, page, kind="kv", columns=_NAMESPACES, key="name", layout=layout)
         return
     body = read_list(
         session.client, Ops.list_values(namespace, prefix=prefix, limit=limit, cursor=cursor), form

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from itertools import count
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -20,6 +20,10 @@ from jobd.cli.base.output import note, print_lines, table_lines, write_bytes
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.queries import check_complete
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import QueryResultJson
+
 
 _TABLE_ROWS: Final = 1000
 _NUMBERS: Final = ("INT", "DOUBLE", "FLOAT", "DECIMAL")
@@ -110,7 +114,7 @@ def _value(text: str) -> Any:
         return text
 
 
-def _print(form: str, result: dict[str, Any]) -> None:
+def _print(form: str, result: QueryResultJson) -> None:
     columns, rows = result["columns"], result["rows"]
     match form:
         case "json":
@@ -164,7 +168,7 @@ def _table(columns: list[str], types: list[str], rows: list[list[Any]]) -> list[
         titles = [legible(name.upper()) for name in columns]
         return grid(list(zip(titles, *texts, strict=True)))
     shown = [(name.upper(), lambda row, i=i: row[i]) for i, name in enumerate(columns)]
-    return table_lines(shown, cells)  # type: ignore[arg-type]
+    return table_lines(shown, cells)
 
 
 def _cell(value: Any, nothing: str) -> str:

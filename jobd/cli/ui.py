@@ -109,7 +109,8 @@ def _open_through_this_machine(client: Client, only_print: bool) -> None:
     try:
         forward(client.url, client.ca, on_listening)
     finally:  # the next program on that port could read the session from the browser's storage
-        _end_session(client, link["code"].partition("_")[0])
+        if link["code"]:
+            _end_session(client, link["code"].partition("_")[0])
 
 
 def _end_session(client: Client, session_id: str) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import click
 
@@ -22,6 +22,18 @@ from jobd.cli.base.session import Session, Target, pass_session
 from jobd.cli.pipelines.run_graph import COLOURS, warning_lines
 from jobd.cli.verbs.targets import find_target
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        AttemptJson,
+        AttemptOutcomeJson,
+        CauseLinkJson,
+        JobStoryJson,
+        RunStoryJson,
+        StepJson,
+        StepOutcomeJson,
+    )
+
 
 _IS_BARE: Final = "jobd.why.is_bare"
 
@@ -83,7 +95,7 @@ def why_run(session: Session, reference: str, form: str) -> None:
     body = session.client.call(Ops.why_run(run_id))
     _print(form, body, f"run/{run_id}", [_step(item, form) for item in body["steps"]])
     if form in ("table", "wide"):
-        print_prose(form, warning_lines(body | {"graph": body["steps"]}))
+        print_prose(form, warning_lines(body))
 
 
 class _Branch(NamedTuple):
@@ -94,7 +106,7 @@ class _Branch(NamedTuple):
     branches: tuple[_Branch, ...] = ()
 
 
-def _print(form: str, body: dict[str, Any], name: str, leaves: list[_Branch]) -> None:
+def _print(form: str, body: JobStoryJson | RunStoryJson, name: str, leaves: list[_Branch]) -> None:
     if form not in ("table", "wide"):
         print_one(form, body, name=name)
         return
@@ -121,9 +133,18 @@ def _drawn(branch: _Branch, form: str, joint: str = "", lead: str = "") -> Itera
             yield from _drawn(child, form, f"{lead}├─ ", f"{lead}│  ")
 
 
-def _link(link: dict[str, Any], form: str) -> str:
+def _link(link: CauseLinkJson, form: str) -> str:
     """Say one link: `job/… ship succeeded`, `request by ada 2026-12-01T09:00:00.000Z`."""
-    said = dict.fromkeys(("id", "name", "subject", "at", "by", "by_name", "through"), "") | link
+    said: CauseLinkJson = {
+        "id": "",
+        "name": "",
+        "subject": "",
+        "at": "",
+        "by": "",
+        "by_name": "",
+        "through": "",
+        **link,
+    }
     kind = "records" if link.get("topic") else said["kind"]
     if is_screen(form):
         if kind in ("schedule", "backfill"):
@@ -132,9 +153,9 @@ def _link(link: dict[str, Any], form: str) -> str:
     if said.get("lost"):
         return f"{kind}/{said['id']} is no longer stored, so its cause is unknown"
     if kind in ("job", "run", "broadcast"):
-        return f"{kind}/{said['id']} {said['name']} {_ended(said)}"
+        return f"{kind}/{said['id']} {said['name']} {_ended(said['state'], said)}"
     by = said["by_name"] or said["by"]
-    words = {
+    words: dict[str, list[str | None]] = {
         "request": [f"by {by}", said["at"]],
         "retry": [f"by {by}", said["at"]],
         "event": [said["id"], said["name"], said["subject"], said["at"]],
@@ -145,33 +166,33 @@ def _link(link: dict[str, Any], form: str) -> str:
     return " ".join(filter(None, [kind, *words.get(kind, [said["id"]]), through]))
 
 
-def _attempt(item: dict[str, Any]) -> _Branch:
+def _attempt(item: AttemptOutcomeJson) -> _Branch:
     task = f"task {item['task']} " if item["task"] else ""
     if item["reason"] == "exit" and item["exit_code"] and item["detail"]:
         item = item | {"detail": f"exit code {item['exit_code']}; {item['detail']}"}
-    text = f"{task}attempt {item['attempt']} {_ended(item | {'state': item['outcome']})}"
+    text = f"{task}attempt {item['attempt']} {_ended(item['outcome'], item)}"
     return _Branch(text, _said(item))
 
 
-def _step(item: dict[str, Any], form: str) -> _Branch:
-    words = [f"step {item['name']}", _ended(item)]
+def _step(item: StepOutcomeJson, form: str) -> _Branch:
+    words = [f"step {item['name']}", _ended(item["state"], item)]
     if item["job"] or item["run"]:
         work = f"job/{item['job']}" if item["job"] else f"run/{item['run']}"
         words.append(short(work) if is_screen(form) else work)
     return _Branch(" ".join(words), _said(item))
 
 
-def _ended(item: dict[str, Any]) -> str:
+def _ended(state: str, item: AttemptJson | CauseLinkJson | StepJson) -> str:
     why = item.get("detail") or item.get("reason")
-    if item.get("exit_code") and not item.get("detail"):
-        why = f"exit code {item['exit_code']}"
-    if item["state"] == "succeeded":
+    if (exit_code := item.get("exit_code")) and not item.get("detail"):
+        why = f"exit code {exit_code}"
+    if state == "succeeded":
         why = ""
-    shown = coloured(item["state"], COLOURS.get(item["state"]))
+    shown = coloured(state, COLOURS.get(state))
     return f"{shown} ({why})" if why else shown
 
 
-def _said(item: dict[str, Any]) -> str:
+def _said(item: AttemptOutcomeJson | StepOutcomeJson) -> str:
     """Return the last line as it stands there in the end, without what moves a terminal."""
     line = click.unstyle(item["last_line"] or item["unread"]).rpartition("\r")[2]
     return "".join(character for character in line if character.isprintable())

@@ -38,12 +38,14 @@ class IdentityProviders(Section[C]):
     @verb
     def put(self, name: str, spec: Mapping[str, Any]) -> Operation[dict[str, Any]]:
         """Create or replace a provider. Sign-ins that its rules no longer allow end."""
-        return Ops.put_provider(name, body=json_of(spec))
+        asked: Operation[Any] = Ops.put_provider(name, body=json_of(spec))
+        return asked
 
     @verb
     def list(self) -> Flow[list[dict[str, Any]]]:
         """Return the providers."""
-        return all_items(Ops.list_providers())
+        listed: Operation[Any] = Ops.list_providers()
+        return all_items(listed)
 
     @verb
     def delete(self, name: str) -> Operation[None]:

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from actors.errors import Forbidden, NotFound
 from actors.model.ids import NAME_RE
 from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import Flow
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import DefinitionJson, DefinitionPageJson
+
 
 STARTERS: Final = ("schedule", "trigger")
 STORED_KINDS: Final = ("pipeline", *STARTERS)
@@ -21,7 +26,7 @@ class Definition(NamedTuple):
 
     kind: str
     name: str
-    parts: dict[str, dict[str, Any]]
+    parts: dict[str, Mapping[str, Any]]
 
     @property
     def id(self) -> str:
@@ -29,12 +34,12 @@ class Definition(NamedTuple):
         return f"{self.kind}/{self.name}"
 
     @property
-    def view(self) -> dict[str, Any]:
+    def view(self) -> Mapping[str, Any]:
         """The view of the record to which the other parts belong."""
         return self.parts[self.kind]
 
     @property
-    def starters(self) -> dict[str, dict[str, Any]]:
+    def starters(self) -> dict[str, Mapping[str, Any]]:
         """The parts that can be paused."""
         return {kind: self.parts[kind] for kind in STARTERS if kind in self.parts}
 
@@ -69,14 +74,14 @@ def definitions_named(name: str, *, is_current: bool = False) -> Flow[list[Defin
         return []
     consistency = "linearizable" if is_current else None
     try:
-        page = yield Ops.list_definitions(name=name, consistency=consistency)
+        page: DefinitionPageJson = yield Ops.list_definitions(name=name, consistency=consistency)
     except Forbidden:  # a token for a single definition
         return (yield from _from_each_kind(name))
     return [_from_list(item) for item in page["items"]]
 
 
-def _from_list(item: dict[str, Any]) -> Definition:
-    parts = {kind: item[kind] for kind in STARTERS if item[kind]}
+def _from_list(item: DefinitionJson) -> Definition:
+    parts: dict[str, Mapping[str, Any]] = {kind: part for kind in STARTERS if (part := item[kind])}
     if item["kind"] == "pipeline":
         parts["pipeline"] = item
     return Definition(item["kind"], item["name"], parts)

@@ -4,7 +4,8 @@
     Ops.get_job(job_id).into(JobDetail)     # its value is a typed view
 
 The route table itself would load the whole node. `tests/unit/client/test_endpoints.py` compares it
-with this table, and with the arguments of every call.
+with this table, and with the arguments of every call. The types of the JSON are generated from the
+route table into `json_views.pyi`, so only a type checker reads them.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from __future__ import annotations
 import json
 import os
 from functools import cached_property
-from typing import Any, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal, TypeAlias, TypeVar
 
 from actors import limits
 from jobd.api.base.exchange import CLIENT_VERSION, PATH_PARAMETER, VERSION_HEADER, ClientRequest
@@ -20,6 +21,12 @@ from jobd.client.job_context import headers_of
 from jobd.client.operation import Operation, json_body, mint_key, query_pairs
 from jobd.system.machine import MACHINE_HEADER, this_machine
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import Results
+else:
+    Results = object
+
+T_co = TypeVar("T_co", covariant=True)
 _YAML: Final = "application/yaml"  # which includes JSON
 _BYTES: Final = "application/octet-stream"
 
@@ -31,7 +38,7 @@ Repetition: TypeAlias = Literal[
 ]
 
 
-class Endpoint:
+class Endpoint(Generic[T_co]):
     """An operation's method and path. `takes_s` is the extra time that the node may need."""
 
     def __init__(
@@ -59,12 +66,12 @@ class Endpoint:
         """The names of the parameters in the path."""
         return tuple(name for name, _ in PATH_PARAMETER.findall(self.path))
 
-    def __call__(self, /, *path: str | int, body: Any = b"", **query: Any) -> Operation[Any]:
+    def __call__(self, /, *path: str | int, body: Any = b"", **query: Any) -> Operation[T_co]:
         """Return a call with these parameters of the path and the query. A dict is sent as JSON."""
         if isinstance(body, dict) and self.media_type != _BYTES:
             body = json.dumps(body).encode()
         params = dict(zip(self.parameters, map(str, path), strict=True))
-        operation: Operation[Any] = Operation(
+        operation: Operation[T_co] = Operation(
             self.request(self.name, params, query, body),
             json_body,
             "once" if self.repetition == "once" else "safe",
@@ -88,13 +95,13 @@ class Endpoint:
         return ClientRequest(name, params, query_pairs(query), headers, body, *route)
 
 
-def endpoint_named(name: str) -> Endpoint:
+def endpoint_named(name: str) -> Endpoint[Any]:
     """Return an operation's endpoint. That of an unknown name has no path, so it needs ZeroMQ."""
     found = getattr(Ops, name, None)
     return found if isinstance(found, Endpoint) else Endpoint("", "once")
 
 
-class Ops:
+class Ops(Results):
     """The endpoints, by the operation ids of `openapi.json`."""
 
     submit_job = Endpoint("POST /jobs", "keyed", _YAML, saves=True)

@@ -18,9 +18,16 @@ from jobd.notices import report
 
 if TYPE_CHECKING:
     from jobd.api.views.page import Page
+    from jobd.client.json_views import PageJson
 
 T = TypeVar("T")
-Call: TypeAlias = Callable[[Operation[Any]], Any]  # performs an operation, from any thread
+
+
+class Call(Protocol):
+    """Performs an operation, from any thread."""
+
+    def __call__(self, asked: Operation[T], /) -> T:
+        """Return the operation's value."""
 
 
 class Work(NamedTuple):
@@ -103,11 +110,12 @@ def pages(listed: Operation[Any], page: type[Page[T]], *, limit: int | None = No
             left -= len(found.items)
 
 
-def all_items(listed: Operation[Any]) -> Flow[list[Any]]:
+def all_items(listed: Operation[PageJson[T]]) -> Flow[list[T]]:
     """Return the JSON of the items on all pages of a list."""
-    items, cursor = [], None
+    items: list[T] = []
+    cursor = None
     while True:
-        page = yield listed.with_query(cursor=cursor)
+        page: PageJson[T] = yield listed.with_query(cursor=cursor)
         items += page["items"]
         if not (cursor := page["next_cursor"]):
             return items

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors import limits
 from actors.core.files.patterns import Patterns
@@ -30,6 +30,18 @@ from jobd.files.transfer import Progress, overlapped
 from jobd.files.workspaces.workspace_downloads import WorkspaceDownload
 from jobd.notices import ignored_by, ignoring, mention
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        FolderJson,
+        FolderPageJson,
+        FolderSetJson,
+        JobDetailJson,
+        JobFilePageJson,
+        JobJson,
+        ResultJson,
+    )
+
+
 _MERGES: Final = 3  # tries, if local files change while they are being downloaded
 
 
@@ -46,10 +58,10 @@ def skipped_file(text: str) -> Notice:
 
 def open_folder(
     job_id: str, progress: Progress | None = None, **query: Any
-) -> Generator[Operation[Any], Any, dict[str, Any]]:
+) -> Generator[Operation[Any], Any, FolderSetJson]:
     """Wait until a node has hashed files of a kept folder, and return their set and attempt."""
     while True:
-        found: dict[str, Any] = yield Ops.open_job_folder(job_id, **query)
+        found: FolderSetJson = yield Ops.open_job_folder(job_id, **query)
         if found["set"] is not None:
             return found
         query["attempt"] = found["attempt"]
@@ -57,7 +69,7 @@ def open_folder(
             progress("reading", found["read_bytes"], 0)
 
 
-def mention_later_runs(call: Call, job: dict[str, Any]) -> dict[str, Any]:
+def mention_later_runs(call: Call, job: JobDetailJson) -> JobDetailJson:
     """Say if a job's folder is a workspace that has been used since, and return its latest run."""
     if not (named := job["spec"].get("workspace")):
         return job
@@ -69,7 +81,7 @@ def mention_later_runs(call: Call, job: dict[str, Any]) -> dict[str, Any]:
         since = f"as job {latest} has left them" if latest else "as they are now"
         mention(f"{runs} have used the workspace, so these are its files {since}")
         if latest:
-            return dict(call(Ops.get_job(latest)))
+            return call(Ops.get_job(latest))
     return job
 
 
@@ -79,12 +91,12 @@ def read_listing_chunk(call: Call, digest: str, chunk: str) -> bytes:
     return data
 
 
-def _is_fan_out(job: dict[str, Any] | None, sets: Sequence[TaskFiles]) -> bool:
+def _is_fan_out(job: JobJson | None, sets: Sequence[TaskFiles]) -> bool:
     """Artifacts may outlive their job's record."""
     return bool(job["tasks"] > 1) if job else any(files.task for files in sets)
 
 
-def _are_all_collected(job: dict[str, Any] | None, results: Sequence[dict[str, Any]]) -> bool:
+def _are_all_collected(job: JobJson | None, results: Sequence[ResultJson]) -> bool:
     """Return whether the results are those of a single task's last attempt, which has succeeded."""
     if job is None or job["state"] != "succeeded" or job["tasks"] > 1:
         return False
@@ -93,11 +105,11 @@ def _are_all_collected(job: dict[str, Any] | None, results: Sequence[dict[str, A
 
 def uncollected_listing(
     job_id: str, task: int, path: str | None
-) -> Generator[Operation[Any], Any, Operation[Any] | None]:
+) -> Generator[Operation[Any], Any, Operation[JobFilePageJson] | None]:
     """Return the request that lists a task's uncollected artifacts, if its node keeps any."""
     query: dict[str, Any] = {"path": path, "task": task, "artifacts": True}
     try:
-        folders = yield Ops.list_job_folders(job_id, task=task, uncollected=True)
+        folders: FolderPageJson = yield Ops.list_job_folders(job_id, task=task, uncollected=True)
         if not folders["items"]:
             return None
         found = yield from open_folder(job_id, attempt=folders["items"][-1]["attempt"], **query)
@@ -128,7 +140,7 @@ class JobDownload:
     renew: bool = False  # whether unchanged downloads are replaced even without `overwrite`
     written: list[str] = field(default_factory=list)  # the paths, once they are in the folder
     lacks_tasks: bool = field(default=False, init=False)  # unless the job's spec ignores that
-    job: dict[str, Any] | None = field(default=None, init=False)  # as it was before the download
+    job: JobDetailJson | None = field(default=None, init=False)  # as it was before the download
     _may_lack_files: bool = field(default=False, init=False)
 
     def write(
@@ -141,7 +153,7 @@ class JobDownload:
 
     def _write(
         self,
-        job: dict[str, Any] | None,
+        job: JobDetailJson | None,
         is_cut_off: bool,
         folder: Path,
         before: Before | None,
@@ -204,7 +216,7 @@ class JobDownload:
             tuple(unmatched),
         )
 
-    def _whole_paths(self, job: dict[str, Any] | None) -> list[str]:
+    def _whole_paths(self, job: JobDetailJson | None) -> list[str]:
         """Return the paths that are downloaded with all of their contents."""
         wanted = Patterns(self.paths or ["."])
         if self.is_kept or self.live:
@@ -213,14 +225,14 @@ class JobDownload:
         named = {*wanted.exact_paths(), *artifacts.exact_paths()}
         return [path for path in named if wanted.covers(path) and artifacts.covers(path)]
 
-    def _sets(self, job: dict[str, Any] | None, is_cut_off: bool) -> list[TaskFiles]:
+    def _sets(self, job: JobDetailJson | None, is_cut_off: bool) -> list[TaskFiles]:
         if self.live:
             return [self.live]
         if self.checkpoint:
-            return self._checkpoints(job or {})
+            return self._checkpoints(job)
         return self._kept() if self.is_kept else self._artifacts(job, is_cut_off)
 
-    def _success(self, job: dict[str, Any] | None, files: TaskFiles) -> Success | None:
+    def _success(self, job: JobDetailJson | None, files: TaskFiles) -> Success | None:
         """Return None unless the files are all artifacts of a successful job."""
         if self.live or self.is_kept or self.checkpoint or self._may_lack_files or files.skipped:
             return None
@@ -232,7 +244,7 @@ class JobDownload:
         self._may_lack_files = True
         self.warn(incomplete_download(text, remedy))
 
-    def _warn_of_deleted_files(self, job: dict[str, Any]) -> None:
+    def _warn_of_deleted_files(self, job: JobDetailJson) -> None:
         if self.checkpoint:
             kind = "checkpoint"
         elif self.is_kept:
@@ -246,7 +258,7 @@ class JobDownload:
                 self.warn(lack)
                 self.lacks_tasks = lack.code not in ignored_by(job["spec"])
 
-    def _job(self) -> tuple[dict[str, Any] | None, bool]:
+    def _job(self) -> tuple[JobDetailJson | None, bool]:
         """Return the job, and whether the node has lost contact with a majority of the voters."""
         try:
             reply = self.call(Ops.get_job(self.job_id).reading(as_it_is))
@@ -254,7 +266,7 @@ class JobDownload:
             return None, False
         return json_body(reply), "X-JobD-Stale" in reply.headers
 
-    def _sent(self, job: dict[str, Any] | None, folder: Path) -> Sent:
+    def _sent(self, job: JobDetailJson | None, folder: Path) -> Sent:
         if job is None:
             return Sent(None, folder)
         return Sent(
@@ -266,7 +278,7 @@ class JobDownload:
             continues=cache(partial(self._continues, job)),
         )
 
-    def _continues(self, job: dict[str, Any], earlier_id: str) -> bool:
+    def _continues(self, job: JobDetailJson, earlier_id: str) -> bool:
         """Return whether a job's files are later versions of a download from `earlier_id`."""
         if job["tasks"] > 1 and self.task is not None:  # that may have been another task's
             return False
@@ -280,7 +292,7 @@ class JobDownload:
             return False
         return earlier.get("resumed_by") == job["id"] and has_lasting_folder(earlier["spec"])
 
-    def _artifacts(self, job: dict[str, Any] | None, is_cut_off: bool) -> list[TaskFiles]:
+    def _artifacts(self, job: JobJson | None, is_cut_off: bool) -> list[TaskFiles]:
         """Return the artifacts of each task. Uncollected files replace an earlier attempt's."""
         listed = Ops.list_results(self.job_id, limit=500)
         if is_cut_off:
@@ -320,8 +332,8 @@ class JobDownload:
         tasks = tasks or [self.task or 0]  # without any folder, the node's error says why
         return self._open_all(tasks, self.attempt)
 
-    def _checkpoints(self, job: dict[str, Any]) -> list[TaskFiles]:
-        kept = job.get("checkpoints", ()) if self.task is None else ()
+    def _checkpoints(self, job: JobDetailJson | None) -> list[TaskFiles]:
+        kept = job.get("checkpoints", ()) if job and self.task is None else ()
         tasks = sorted(task for each in kept for task in each["tasks"])
         if not job and self.task is None:  # a restore may have undone it
             tasks = sorted({each["task"] for each in self._folders(checkpoint=True)})
@@ -332,7 +344,7 @@ class JobDownload:
         opening = partial(self._open, attempt=attempt, path=tuple(self.paths), **query)
         return list(overlapped(opening, tasks, limits.FOLDER_READINGS))
 
-    def _folders(self, **query: Any) -> list[dict[str, Any]]:
+    def _folders(self, **query: Any) -> list[FolderJson]:
         try:
             page = self.call(Ops.list_job_folders(self.job_id, **query))
         except (Forbidden, InvalidInput, NotFound):  # a narrow token, or no such task or record
@@ -347,7 +359,7 @@ class JobDownload:
         found = run_flow(opening, self.call)
         query |= {"task": task, "attempt": found["attempt"]}
         chunks = partial(Ops.read_folder_chunks, self.job_id, **query)
-        return TaskFiles(task, found["set"], found["skipped"], self._reader(chunks))
+        return TaskFiles(task, found["set"] or "", found["skipped"], self._reader(chunks))
 
     def _reader(self, chunks: Callable[..., Operation[Any]]) -> ReadChunks:
         return lambda wanted: self.call(chunks(body={"digests": wanted}).reading(body_of))

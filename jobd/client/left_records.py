@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING
 
 from actors.core.text.amounts import count
 from actors.core.text.left_records import left_text, takeover_advice
@@ -14,13 +14,17 @@ from jobd.client.flow import Flow, all_items
 from jobd.client.operation import Operation
 from jobd.notices import report
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import GroupDetailJson, GroupJson, StreamJson, TriggerDetailJson
 
-def deleting(delete: Endpoint, name: str, if_match: int | None = None) -> Flow[None]:
+
+def deleting(delete: Endpoint[None], name: str, if_match: int | None = None) -> Flow[None]:
     """Delete an object through its endpoint. Raises NotFound."""
-    stream: dict[str, Any] | None = None
+    stream: StreamJson | None = None
     if delete is Ops.delete_trigger:
         with suppress(JobdError):  # the deletion gives the error
-            stream = (yield Ops.get_trigger(name)).get("stream")
+            trigger: TriggerDetailJson = yield Ops.get_trigger(name)
+            stream = trigger.get("stream")
     yield delete(name).only_if(if_match)
     if stream is None:
         return
@@ -33,7 +37,7 @@ def deleting(delete: Endpoint, name: str, if_match: int | None = None) -> Flow[N
 
 def deleting_topic(topic: str, deletion: Operation[None]) -> Flow[None]:
     """Perform the deletion of a topic. Raises NotFound."""
-    groups: list[dict[str, Any]] = []
+    groups: list[GroupJson] = []
     with suppress(JobdError):  # the deletion gives the error
         groups = yield from all_items(Ops.list_groups(topic))
     yield deletion
@@ -49,7 +53,7 @@ def deleting_topic(topic: str, deletion: Operation[None]) -> Flow[None]:
 def backlog_of(topic: str, group: str) -> Flow[tuple[int, int]]:
     """Return the numbers of a group's waiting records and dead letters, as far as they're known."""
     try:
-        left = yield Ops.get_group(topic, group)
+        left: GroupDetailJson = yield Ops.get_group(topic, group)
     except JobdError:  # the topic may not exist
         return 0, 0
     return left["lag_records"] or 0, left.get("dead_letters") or 0

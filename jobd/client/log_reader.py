@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Generator, Iterable
 from contextlib import suppress
-from typing import Any, Final, Generic, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from actors.errors import NotFound, Unavailable
 from actors.limits import LIST_ITEMS
@@ -19,8 +19,11 @@ from jobd.client.endpoints import Ops
 from jobd.client.flow import Items
 from jobd.client.operation import ItemStream, Operation
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import LogPageJson
+
+
 T = TypeVar("T")
-Page: TypeAlias = dict[str, Any]
 
 _REQUESTS_BEFORE_STREAM: Final = 2  # a running task needs a second page to find its end
 
@@ -28,7 +31,7 @@ _REQUESTS_BEFORE_STREAM: Final = 2  # a running task needs a second page to find
 def read_log(
     job_id: str,
     tasks: range,
-    items_of: Callable[[Page], Iterable[T]],
+    items_of: Callable[[LogPageJson], Iterable[T]],
     *,
     attempt: int | None = None,
     since: str | None = None,
@@ -58,7 +61,7 @@ def has_expired(
 ) -> Generator[Operation[Any], Any, bool]:
     """Ask whether an attempt's log has expired, which its live stream doesn't say."""
     with suppress(NotFound, Unavailable):  # the stream reports such an attempt, and skips it
-        page = yield Ops.read_logs(job_id, task=task, attempt=attempt, limit=1)
+        page: LogPageJson = yield Ops.read_logs(job_id, task=task, attempt=attempt, limit=1)
         return bool(page["expired"])
     return False
 
@@ -71,17 +74,17 @@ class _Pages(ItemStream, Generic[T]):
         operation: Operation[Any],
         tasks: range,
         tail: int | None,
-        items_of: Callable[[Page], Iterable[T]],
+        items_of: Callable[[LogPageJson], Iterable[T]],
     ) -> None:
         self.operation, self.after, self.is_over = operation, "", False
         self.cursor = LogCursor(tasks.start)
         self._tasks, self._tail, self._items_of = tasks, tail, items_of
-        self._held: list[Page] = []
+        self._held: list[LogPageJson] = []
 
     def read(self, item: ApiItem) -> list[T]:
         return self.take(json.loads(item.data)) if item.event == "page" else []
 
-    def take(self, page: Page) -> list[T]:
+    def take(self, page: LogPageJson) -> list[T]:
         """Return the items that a page completes. The pages of a tail arrive newest first."""
         task, self.cursor = self.cursor.task, self.cursor.after(page, self._tail)
         self.after, self.is_over = str(self.cursor), self.cursor.task not in self._tasks

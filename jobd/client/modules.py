@@ -38,7 +38,8 @@ class StoredModules(Section[C]):
     @verb
     def get(self, name: str) -> Operation[dict[str, Any]]:
         """Return a module's `code` and imported `modules`, or its file `set` if it is large."""
-        return Ops.get_module(name)
+        asked: Operation[Any] = Ops.get_module(name)
+        return asked
 
     @listing
     def list(self) -> Items[ModuleView]:

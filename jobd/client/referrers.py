@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from actors.core.text.amounts import first_few
 from actors.errors import JobdError
@@ -10,13 +10,17 @@ from actors.model.notice import Notice
 from jobd.client.endpoints import Ops
 from jobd.client.flow import Flow
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import ReferrersJson
+
+
 _NAMED: Final = 10
 
 
 def still_needed(key: str) -> Flow[Notice | None]:
     """Return the warning for a deleted object such as `secret/api-key`."""
     try:
-        found = yield Ops.list_referrers(to=key)
+        found: ReferrersJson = yield Ops.list_referrers(to=key)
     except JobdError:
         return None
     if not (named := found["definitions"][:_NAMED]):

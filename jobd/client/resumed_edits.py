@@ -43,7 +43,9 @@ def files_for_resume(call: Call, job_id: str, spec: dict[str, Any], answers: Ans
     if not has_sent_files() or "edited_files" in ignored_by(spec):
         return YourFiles()
     job = call(Ops.get_job(job_id))
-    sendings = Sendings(job["name"], origin=(job.get("origin") or {}).get("folder", ""))
+    sendings = Sendings(
+        job["name"], origin=origin["folder"] if (origin := job.get("origin")) else ""
+    )
     placed = {copy: sending for copy in copies_in(spec) if (sending := sendings.of(copy))}
     edits = {
         copy: paths

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
 from actors.errors import Forbidden, InvalidInput
 from actors.model.ids import is_short_id, short_id
 from jobd.client.endpoints import endpoint_named
 from jobd.client.operation import Operation
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import PageJson
+
 
 T = TypeVar("T")
 _Search: TypeAlias = Generator[Operation[Any], Any, T]  # a part of a flow or of a listing
@@ -70,7 +74,7 @@ def _ending(listed: Operation[Any], text: str) -> _Search[list[str]]:
         listed = listed.with_query(cursor=page["next_cursor"])
 
 
-def _ids(page: dict[str, Any]) -> list[str]:
+def _ids(page: PageJson[Any]) -> list[str]:
     return [item.get("id") or item["group_id"] for item in page["items"]]
 
 

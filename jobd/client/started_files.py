@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -60,11 +61,11 @@ def _compare(call: Call, kind: str, id_: str, occasion: Occasion, is_outdated: b
         _warn(call, work, occasion, is_outdated=is_outdated)
 
 
-def _warn(call: Call, work: dict[str, Any], occasion: Occasion, *, is_outdated: bool) -> None:
+def _warn(call: Call, work: Mapping[str, Any], occasion: Occasion, *, is_outdated: bool) -> None:
     if has_copies(work.get("spec")):
         from jobd.client.edited_files import warn_of_edits
 
-        origin = (work.get("origin") or {}).get("folder", "")
+        origin = sent["folder"] if (sent := work.get("origin")) else ""
         warn_of_edits(call, work["spec"], origin, occasion, is_outdated=is_outdated)
 
 

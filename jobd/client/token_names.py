@@ -5,7 +5,7 @@ A revocation can't be undone, and names need not be unique, so any doubt about a
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from typing import Any, Final
 
 from actors.errors import Conflict, NotFound
@@ -35,7 +35,7 @@ def token_id_of(text: str) -> Generator[Operation[Any], Any, str]:
     )
 
 
-def chosen(text: str, listed: Sequence[dict[str, Any]]) -> str | None:
+def chosen(text: str, listed: Sequence[Mapping[str, Any]]) -> str | None:
     """Return the id of the one listed item with this short id, or else name. Raises Conflict."""
     by_id = [each for each in listed if short_id(each["id"]) == text]
     found = by_id or [each for each in listed if each["name"] == text]

@@ -128,8 +128,7 @@ class SetUploads:
 
     def put_set(self, digest: str) -> Mapping[str, Any]:
         """Pin a set, and return its state with the chunks that are missing."""
-        state: dict[str, Any] = self._call(Ops.put_file_set(digest))
-        return state
+        return self._call(Ops.put_file_set(digest))
 
     def add_chunks(self, digest: str, bundle: bytes) -> None:
         """Send chunks. If the set isn't pinned at this node, do nothing."""

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from actors import limits
 from actors.core.files.workspace_update import ANSWERS_SCHEMA, LOCAL_STATE
@@ -34,6 +34,9 @@ from jobd.files.workspaces.local_workspace import LocalWorkspace, Mark
 from jobd.files.workspaces.workspace_review import Cluster
 from jobd.files.workspaces.workspace_sending import Run, with_workspace_sets
 from jobd.notices import mention, repeating
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import WorkspaceJson
 
 
 class Sender(NamedTuple):
@@ -120,12 +123,12 @@ def _leads_to(call: Call, resumed: str, job_id: str) -> bool:
     with suppress(Forbidden, NotFound):
         while job_id and job_id < resumed:  # ids sort by time
             job = call(Ops.get_job(job_id))
-            job_id = job.get("resumed_by") if has_lasting_folder(job["spec"]) else ""
+            job_id = (job.get("resumed_by") or "") if has_lasting_folder(job["spec"]) else ""
     return job_id == resumed
 
 
 def _cluster(
-    call: Call, workspace_id: str, found: dict[str, Any] | None, *, is_new: bool
+    call: Call, workspace_id: str, found: WorkspaceJson | None, *, is_new: bool
 ) -> Cluster:
     def ask(files: Sequence[AskedFile]) -> Mapping[str, HeldFile]:
         if is_new or (found is not None and not found["node"]):  # no run has started there
@@ -209,7 +212,7 @@ def _former_mark(local: LocalWorkspace, sender: Sender) -> Mark | None:
     return None
 
 
-def _workspaces_of(call: Call, local: LocalWorkspace) -> list[dict[str, Any]]:
+def _workspaces_of(call: Call, local: LocalWorkspace) -> list[WorkspaceJson]:
     try:
         listed = run_flow(all_items(Ops.list_workspaces(limit=limits.LIST_ITEMS)), call)
     except (Forbidden, NotFound):  # creating a workspace then says what is wrong
@@ -219,13 +222,13 @@ def _workspaces_of(call: Call, local: LocalWorkspace) -> list[dict[str, Any]]:
     return sorted(own, key=lambda found: found["used_at"], reverse=True)
 
 
-def _lost_mark_fact(found: dict[str, Any]) -> str:
+def _lost_mark_fact(found: WorkspaceJson) -> str:
     place = f" on node {found['node']}" if found["node"] else ""
     about = f"{size_text(found['size_bytes'])}{place}, last used on {found['used_at'][:10]}"
     return f"this folder has no {LOCAL_STATE}/, but its path has workspace {found['id']} ({about})"
 
 
-def _left_behind(former: list[dict[str, Any]]) -> Conflict:
+def _left_behind(former: list[WorkspaceJson]) -> Conflict:
     deletions = " && ".join(f"jobctl workspace delete {each['id']} --all" for each in former)
     return Conflict(
         f"{_lost_mark_fact(former[0])}, whose files a new workspace would lack",
@@ -240,11 +243,11 @@ def _create(call: Call, local: LocalWorkspace, workspace_id: str) -> None:
     mention("the workspace is new")
 
 
-def _greet(sender: Sender, mark: Mark, placement: object) -> dict[str, Any] | None:
+def _greet(sender: Sender, mark: Mark, placement: object) -> WorkspaceJson | None:
     """Say where a known workspace is, and return it. Raises NotFound before any file is sent."""
     with suppress(Forbidden):  # the submission decides what the token may do
         asked = Ops.get_workspace(mark.id, consistency="linearizable")
-        found: dict[str, Any] = sender.call(asked)
+        found = sender.call(asked)
         if found["folder"] != mark.folder and not sender.is_dry_run:  # or it would look abandoned
             sender.call(Ops.put_workspace(mark.id, body={"folder": mark.folder}))
         wanted = placement.get("node") if isinstance(placement, dict) else None

@@ -47,7 +47,7 @@ def _sources(checkout: Path) -> Iterator[Path]:
         yield checkout / package / "py.typed"
         for folder, inner, names in os.walk(checkout / package):
             if "__init__.py" in names:
-                yield from (Path(folder, name) for name in names if name.endswith(".py"))
+                yield from (Path(folder, name) for name in names if name.endswith((".py", ".pyi")))
             else:
                 inner.clear()
 

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from actors.core.security.invite_text import NodeInvite
 from actors.core.spec.job_types import JOB_TYPES
@@ -46,6 +46,10 @@ from jobd.service.systemd import Systemd
 from jobd.service.wsl import is_under_wsl, windows_steps
 from jobd.system.user_folders import SYSTEM_USER
 from jobd.tls.recovery_key import RecoveryKey
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import NewInviteJson
+
 
 Say = Callable[[str], None]
 
@@ -320,7 +324,7 @@ def _say_next_steps(
         say(f"the key lets you restore the cluster from any other node:\n  {key.text}")
 
 
-def _use_of(made: dict[str, str], command: str, notes: tuple[str, ...]) -> str:
+def _use_of(made: NewInviteJson, command: str, notes: tuple[str, ...]) -> str:
     """Return an invite's line with its notes, or else the command for a machine that has JobD."""
     if line := made.get("install_line"):
         return "\n".join(("", f"  {line}", "", *notes))

@@ -76,7 +76,7 @@ def _interrupt_jobs(data: Path, say: Callable[[str], None]) -> None:
         if not client.call(Ops.get_node(node_id))["cordoned"]:
             as_owner_of(data, drained_by_uninstall(data).touch)
         view = client.call(Ops.drain_node(node_id, body={"mode": "finish", "deadline": "0s"}))
-        if running := view["drain"]["running"]:
+        if view["drain"] and (running := view["drain"]["running"]):
             say(f"Stopping the running jobs ({running})...")
         while view["drain"] and view["drain"]["running"]:
             if time.monotonic() > deadline:

@@ -9,6 +9,7 @@ Each page has one source:
 - `reference/job-types.md`: the table of a test, through `features.py`
 - the table of public names in `reference/compatibility.md`: each module's `__all__`
 - `decisions/README.md`: the titles and subjects of the decisions
+- the type stub `jobd/client/json_views.pyi`: the views and the routes, through `json_views.py`
 
 An outdated page fails `scripts/check` and `tests/docs/test_reference.py`. Run `scripts/docs` then.
 """
@@ -32,6 +33,7 @@ from scripts.documentation.features import features_page
 from scripts.documentation.history import history_page
 from scripts.documentation.importers import import_page
 from scripts.documentation.interfaces import http_page, jobctl_page, openapi_page
+from scripts.documentation.json_views import json_views_stub
 from scripts.documentation.notices import notices_page
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -201,6 +203,7 @@ PAGES = {
     "reference/job-types.md": lambda: NOTICE.format(source=FEATURES) + features_page(),
     "decisions/README.md": decisions_page,
     "../tests/unit/http/openapi.json": openapi_page,
+    "../jobd/client/json_views.pyi": json_views_stub,
 }
 
 

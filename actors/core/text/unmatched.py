@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 OPTIONAL_RESULTS: Final = "unmatched_artifacts"  # the code that `ignore` needs for them
@@ -15,6 +15,6 @@ def unmatched_note(patterns: Sequence[str]) -> str:
     return UNMATCHED + ", ".join(patterns)
 
 
-def failed_for_results(job: dict[str, Any]) -> bool:
+def failed_for_results(job: Mapping[str, Any]) -> bool:
     """Return whether a job has failed only because one of its artifacts has no match."""
     return job["reason"] == "artifacts" and str(job["detail"]).startswith(UNMATCHED)

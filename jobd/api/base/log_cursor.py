@@ -7,6 +7,7 @@ written. For the last lines, they go backwards instead.
 from __future__ import annotations
 
 import base64
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from actors.limits import LOG_TAIL_LINES
@@ -31,7 +32,7 @@ class LogCursor(NamedTuple):
         lines = min(tail - self.tail_lines, LOG_TAIL_LINES)
         return query | {"tail": lines, "before": self.seq or None}
 
-    def after(self, page: dict[str, Any], tail: int | None) -> LogCursor:
+    def after(self, page: Mapping[str, Any], tail: int | None) -> LogCursor:
         """Return the cursor that follows this one's page."""
         if tail:
             counts = (data_of(record).count(b"\n") or 1 for record in page["items"])
@@ -43,6 +44,6 @@ class LogCursor(NamedTuple):
         return LogCursor(self.task + 1)
 
 
-def data_of(record: dict[str, Any]) -> bytes:
+def data_of(record: Mapping[str, Any]) -> bytes:
     """Return what the job wrote, from the JSON of a record."""
     return base64.b64decode(record["base64"]) if "base64" in record else record["text"].encode()

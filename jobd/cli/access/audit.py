@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -19,7 +19,11 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import AuditJson, VerdictJson
+
+
+_COLUMNS: Final[tuple[Column[AuditJson], ...]] = (
     ("N", lambda item: str(item["n"])),
     ("TIME", lambda item: item["time"]),
     ("ACTOR", lambda item: item["name"] or item["actor"] or "-"),
@@ -28,14 +32,14 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("SUBJECT", lambda item: item["subject"]),
     ("OUTCOME", lambda item: _outcome(item)),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[AuditJson], ...]] = (
     ("TOKEN", lambda item: item["actor"] or "-"),
     ("DOOR", lambda item: item["door"]),
     ("REQUEST", lambda item: item["request"]),
     ("ARGS", lambda item: item["args"][:12]),
     ("CREATED", lambda item: item["created"]),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[AuditJson]] = Layout(
     cells={"TIME": cells.when("time", seconds=True)},
     drop=("N", "REMOTE"),
     shorten=("ACTOR", "SUBJECT", "OUTCOME"),
@@ -94,13 +98,13 @@ def verify(session: Session, head: str | None, form: str) -> None:
         )
 
 
-def _verdict(body: dict[str, Any]) -> list[str]:
+def _verdict(body: VerdictJson) -> list[str]:
     state, text = ("ok", "is intact") if body["whole"] else ("failed", "is broken")
     rows = {"Records": f"{body['records']:,}, from number {body['first']}", "Head": body["head"]}
     return sections(summary(state, "The audit trail", text), facts(rows))
 
 
-def _outcome(item: dict[str, Any]) -> str:
+def _outcome(item: AuditJson) -> str:
     times = f" x{item['count']}" if item["count"] > 1 else ""
     denied = "denied: " if item["decision"] == "denied" else ""
     return f"{denied}{item['outcome']}{times}"

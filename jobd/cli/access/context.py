@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Mapping
 from typing import Any, Final
 
 import click
@@ -27,13 +28,13 @@ from jobd.discovery.contexts import LOCAL, Context
 from jobd.discovery.places import host_of, urls_of
 
 _PLACE: Final = re.compile(r"(?P<host>\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+)(?P<port>:[0-9]{1,5})?")
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[Mapping[str, Any]], ...]] = (
     ("CURRENT", lambda item: "*" if item["current"] else ""),
     ("NAME", lambda item: item["name"]),
     ("URLS", lambda item: " ".join(item["urls"])),
     ("TOKEN", lambda item: item["token"]),
 )
-_LAYOUT: Final = Layout(drop=("TOKEN",))
+_LAYOUT: Final[Layout[Mapping[str, Any]]] = Layout(drop=("TOKEN",))
 
 
 @click.group()
@@ -215,7 +216,7 @@ def export(session: Session, scopes: tuple[str, ...], only: tuple[str, ...], nam
     body, client = {"name": name, "ttl": "10m"} | permissions(scopes, only), session.client
     invited = create(client, Ops.create_invite, body)
     note_grant_warnings(invited)
-    invite = parse_person_invite(invited["invite"])
+    invite = parse_person_invite(invited["invite"] or "")
     ca = inline(client.call(Ops.get_ca())["certificate"])
     made, _ = accept(client, invite, Secrets.draw(), name=name, ca=ca)
     variables = {

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -18,14 +18,18 @@ from jobd.discovery import is_loopback
 from jobd.discovery.places import host_of
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import InviteJson, NewInviteJson
+
+
 DEFAULT_SCOPES: Final = ("read", "run", "write")
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[InviteJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("NAME", lambda item: item["name"]),
     ("SCOPES", allowed),
     ("EXPIRES", lambda item: item["expires_at"]),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[InviteJson]] = Layout(
     cells={"ID": cells.short_id(), "EXPIRES": cells.relative("expires_at")},
     shorten=("SCOPES",),
     empty="There are no open invites.",
@@ -95,7 +99,7 @@ def invite(
     if line := made.get("install_line"):
         note("", f"  On the other machine, run this line before {made['expires_at']}:", "")
         note(f"  {line}", "", *(f"  {text}" for text in (JOIN_NOTES if for_node else LOGIN_NOTES)))
-    elif for_node and _is_local(made["invite"]):
+    elif for_node and _is_local(made["invite"] or ""):
         note(
             "  Other machines can't use this invite, because it has only loopback addresses.",
             "  To let them join, set cluster.bind and cluster.advertise on a node, and restart it.",
@@ -152,9 +156,11 @@ def login(
     log_in(" ".join(words), name)
 
 
-def create(client: Client, endpoint: Endpoint, body: dict[str, Any]) -> dict[str, Any]:
+def create(
+    client: Client, endpoint: Endpoint[NewInviteJson], body: dict[str, Any]
+) -> NewInviteJson:
     """Create an invite. If the first response is lost, its replay has none, so create another."""
     while True:
-        made: dict[str, Any] = client.call(endpoint(body=body))
+        made = client.call(endpoint(body=body))
         if made["invite"] is not None:
             return made

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -25,12 +25,16 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import SecretJson
+
+
+_COLUMNS: Final[tuple[Column[SecretJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("REVISION", lambda item: str(item["revision"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[SecretJson]] = Layout(
     cells={"UPDATED": cells.relative("updated_at")},
     hide=("REVISION",),
     empty="There are no secrets.",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import os
 import secrets
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from actors.runtime.transport.curve import public_of
 from jobd.cli.access.login import free_name, note_overrides
@@ -22,6 +22,9 @@ from jobd.discovery.choice import Found, Given, discover
 from jobd.discovery.contexts import Context
 from jobd.discovery.places import host_of, with_scheme
 from jobd.tls.pinned import pinned_context
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import SignedInJson
 
 
 def sign_in(given: Given, name: str | None, provider: str, id_token_file: str | None) -> None:
@@ -85,7 +88,7 @@ def _id_token(file: str) -> str:
     return text
 
 
-def _context(name: str, found: Found, made: dict[str, Any], key: bytes) -> Context:
+def _context(name: str, found: Found, made: SignedInJson, key: bytes) -> Context:
     urls, ca = found.urls, ""
     if found.ca:  # without the cluster's CA, the other nodes' certificates can't be checked
         urls = tuple(dict.fromkeys((*urls, *made["urls"])))

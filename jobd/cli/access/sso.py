@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -16,6 +16,10 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.specs.job_spec import read_spec
 from jobd.client.endpoints import Ops
 from jobd.client.work_notices import shown_notices
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import ProviderJson
+
 
 _TEXTS: Final = frozenset(("audience", "client_id", "rules"))  # even if they look like numbers
 _KEYS: Final = """\b
@@ -35,14 +39,14 @@ Keys:
     scopes        the scopes to give, such as [read, run]
     only          the grants to give instead of scopes
 """
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[ProviderJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("FOR", lambda item: "people" if "client_id" in item["spec"] else "CI"),
     ("ISSUER", lambda item: item["spec"]["issuer"]),
     ("RULES", lambda item: str(len(item["spec"]["rules"]))),
     ("TTL", lambda item: item["spec"]["ttl"]),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[ProviderJson]] = Layout(
     drop=("TTL", "RULES", "FOR"),
     empty="There are no identity providers.",
     create="jobctl sso put NAME FILE",

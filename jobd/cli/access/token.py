@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -21,9 +21,21 @@ from jobd.cli.base.minting import mint_token
 from jobd.cli.base.output import age, note, output_option, print_items, print_one, warn
 from jobd.cli.base.remarks import say_changed, say_done
 from jobd.cli.base.session import Session, pass_session
-from jobd.client.endpoints import Ops
+from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.token_names import token_id_of
 from jobd.client.work_notices import shown_notices
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        InviteJson,
+        JoinTokenJson,
+        MintedJson,
+        NewInviteJson,
+        PageJson,
+        ProviderJson,
+        TokenJson,
+    )
+
 
 SCOPES: Final = click.Choice(["read", "run", "write", "host", "admin"])
 only_option = click.option(
@@ -42,25 +54,25 @@ def permissions(scopes: tuple[str, ...], only: tuple[str, ...]) -> dict[str, Any
     return {"only": only} if only else {"scopes": scopes}
 
 
-def allowed(item: dict[str, Any]) -> str:
+def allowed(item: InviteJson | TokenJson) -> str:
     """Return the scopes of a token or an invite, or its grants if it is narrow."""
     return ",".join(item["scopes"] or item["only"])
 
 
-def note_grant_warnings(made: dict[str, Any]) -> None:
+def note_grant_warnings(made: MintedJson | NewInviteJson | ProviderJson) -> None:
     """Print the warnings about the grants of a new token or invite."""
     for notice in shown_notices(made):
         warn(notice)
 
 
-_TOKENS: Final[tuple[Column, ...]] = (
+_TOKENS: Final[tuple[Column[TokenJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("NAME", lambda item: item["name"]),
     ("SCOPES", allowed),
     ("AGE", lambda item: age(item["created_at"])),
     ("EXPIRES", lambda item: item["expires_at"] or "never"),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[TokenJson]] = Layout(
     cells={"ID": cells.short_id(), "EXPIRES": lambda item: relative(item["expires_at"]) or "never"},
     drop=("AGE",),
     shorten=(
@@ -68,7 +80,7 @@ _LAYOUT: Final = Layout(
         "SCOPES",
     ),
 )
-_CREDENTIALS: Final = {
+_CREDENTIALS: Final[dict[str, Endpoint[PageJson[Any]]]] = {
     "invite": Ops.list_invites,
     "join-token": Ops.list_join_tokens,
     "token": Ops.list_tokens,
@@ -128,7 +140,7 @@ def list_(session: Session, form: str) -> None:
     page = session.client.call(Ops.list_tokens())
     names = {item["id"]: item["name"] for item in page["items"]}
 
-    def creator(item: dict[str, Any]) -> str:
+    def creator(item: TokenJson) -> str:
         chain = item["created_by"]
         return f"{chain[-1]} ({names.get(chain[-1], 'deleted')})" if chain else ""
 
@@ -285,6 +297,6 @@ def _offspring(client: Client, token_id: str) -> list[str]:
     return described
 
 
-def _has_expired(item: dict[str, Any]) -> bool:
+def _has_expired(item: InviteJson | JoinTokenJson | TokenJson) -> bool:
     end = item["expires_at"]
-    return bool(end) and datetime.fromisoformat(end) <= datetime.now(UTC)
+    return end is not None and datetime.fromisoformat(end) <= datetime.now(UTC)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors import limits
 from actors.errors import JobdError
@@ -15,6 +15,10 @@ from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, warn
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import AuditJson
+
 
 # After any other error, such as a timeout, the change may have been made.
 _REJECTED: Final = ("forbidden", "invalid_input", "invalid_spec", "not_found", "too_large")
@@ -42,9 +46,7 @@ def note_changes(client: Client, tokens: set[str], valid: set[str]) -> None:
             note(f"  and {more} more: `jobctl audit --operation {operation} --node NODE -o wide`")
 
 
-def _changes(
-    client: Client, tokens: set[str], valid: set[str]
-) -> Iterator[tuple[str, dict[str, Any]]]:
+def _changes(client: Client, tokens: set[str], valid: set[str]) -> Iterator[tuple[str, AuditJson]]:
     """Yield each change with its node's name. The trails also reveal tokens that were deleted."""
     nodes = {n["id"]: n["name"] or n["id"] for n in client.call(Ops.list_nodes())["items"]}
     found, done = set(tokens), set(valid)
@@ -64,7 +66,7 @@ def _changes(
                 warn(Notice("incomplete_audit", text, remedy))
 
 
-def _records(client: Client, node: str, tokens: list[str]) -> Iterator[dict[str, Any]]:
+def _records(client: Client, node: str, tokens: list[str]) -> Iterator[AuditJson]:
     cursor = None
     while True:
         page = client.call(

@@ -262,7 +262,7 @@ class Applied:
 
     def marked(self, id_: str) -> dict[str, Any] | None:
         """Return a definition if its mark is valid. An outdated mark is deleted."""
-        stored = self._session.client.find(operation_on("get", id_))
+        stored: dict[str, Any] | None = self._session.client.find(operation_on("get", id_))
         # A pipeline can take over the trigger of its name, which then has no spec of its own.
         if stored and stored.get("spec") and stored.get("created_at") == self.mark(id_).made:
             return stored

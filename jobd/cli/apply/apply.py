@@ -6,12 +6,12 @@ A definition is created or updated from its file, and is left as it is if nothin
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
@@ -21,7 +21,6 @@ from jobd.cli.apply.absent_programs import note_absent_modules, note_absent_scri
 from jobd.cli.apply.applied import Applied, name_of, operation_on, set_of
 from jobd.cli.apply.apply_outlook import note_unplaceable
 from jobd.cli.apply.definition import (
-    Effect,
     apply_definition,
     begin_plan,
     begin_put,
@@ -73,15 +72,21 @@ from jobd.cli.specs.working_directory import settle_document
 from jobd.client.endpoints import Ops
 from jobd.files.local_paths import has_project, jobs_in
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import DefinitionPutJson
+
+
 T = TypeVar("T")
 DIFFERENT: Final = 1
-_APPLIED: Final[tuple[Column, ...]] = (
+_APPLIED: Final[tuple[Column[Mapping[str, Any]], ...]] = (
     ("RESULT", lambda item: "updated" if item["result"] == "changed" else item["result"]),
     ("NAME", lambda item: item["name"]),
     ("ID", lambda item: item["id"]),
     ("FILE", lambda item: item["file"]),
 )
-_APPLIED_LAYOUT: Final = Layout(cells={"ID": cells.short_id()}, drop=("FILE", "NAME"))
+_APPLIED_LAYOUT: Final[Layout[Mapping[str, Any]]] = Layout(
+    cells={"ID": cells.short_id()}, drop=("FILE", "NAME")
+)
 
 
 def _set_name(_: click.Context, __: click.Parameter, value: str | None) -> str:
@@ -328,7 +333,7 @@ def plan(
     print_items(form, {"items": named}, kind="job", columns=_PLANNED, key="name")
 
 
-_PLANNED: Final[tuple[Column, ...]] = (
+_PLANNED: Final[tuple[Column[Mapping[str, Any]], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"]),
     ("FITS", lambda item: "yes" if item["fits"] else "no"),
@@ -341,7 +346,7 @@ def _previews(
     session: Session,
     marks: Applied,
     tree: SpecTree,
-    preview: Callable[[Session, Applied, Document, Future[Effect] | None], T],
+    preview: Callable[[Session, Applied, Document, Future[DefinitionPutJson] | None], T],
     *,
     is_diff: bool,
 ) -> Iterator[T]:
@@ -388,13 +393,13 @@ def _with_stored_labels(client: Client, document: Document) -> Document:
 
 
 def _plan(
-    session: Session, marks: Applied, document: Document, begun: Future[Effect] | None
+    session: Session, marks: Applied, document: Document, begun: Future[DefinitionPutJson] | None
 ) -> tuple[dict[str, Any], str]:
     return _planned(session.client, marks, document, begun), noun_of(document)
 
 
 def _planned(
-    client: Client, marks: Applied, document: Document, begun: Future[Effect] | None
+    client: Client, marks: Applied, document: Document, begun: Future[DefinitionPutJson] | None
 ) -> dict[str, Any]:
     """Return the plan of a job, or the effect of another kind of spec in the same form."""
     kind = kind_of(document)
@@ -420,7 +425,7 @@ def _planned(
 
 
 def _diff(
-    session: Session, marks: Applied, document: Document, begun: Future[Effect] | None
+    session: Session, marks: Applied, document: Document, begun: Future[DefinitionPutJson] | None
 ) -> list[str]:
     from jobd.cli.apply.changed_files import ChangedFiles  # it loads the code for files
 
@@ -435,7 +440,7 @@ def _diff(
 
 
 def _versions(
-    client: Client, marks: Applied, document: Document, begun: Future[Effect] | None
+    client: Client, marks: Applied, document: Document, begun: Future[DefinitionPutJson] | None
 ) -> tuple[str, Any, Any]:
     """Return the id of a document's predecessor, its spec or None, and the document's spec."""
     name = values_of(document)["name"]

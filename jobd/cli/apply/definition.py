@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.errors import Conflict, JobdError
 from actors.model.mark import Mark, is_named
@@ -35,24 +35,27 @@ from jobd.cli.specs.documents import (
 from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.operation import Operation
 
-Effect = dict[str, Any]  # a `DefinitionPut`
+if TYPE_CHECKING:
+    from jobd.client.json_views import DefinitionPutJson, PipelineReadJson, PlaceJson, PlanJson
+
+
 # `apply` is meant to replace the work of a name, and has its own warnings about placement.
 _UNWANTED: Final = ("dropped_settings", "no_fitting_node")
 _OFFERED: Final = 64  # the ids that fit into the URL of a request
 
 
-def begin_put(client: Client, marks: Applied, document: Document) -> Future[Effect]:
+def begin_put(client: Client, marks: Applied, document: Document) -> Future[DefinitionPutJson]:
     """Send a definition ahead of its turn. The node refuses unless there is nothing to write."""
     asked = _request(Ops.put_definition, marks, document, marks.given_up_for(document))
     return client.begin(asked.with_query(if_unchanged=True))
 
 
-def begin_plan(client: Client, marks: Applied, document: Document) -> Future[Effect]:
+def begin_plan(client: Client, marks: Applied, document: Document) -> Future[DefinitionPutJson]:
     """Ask for a definition's plan ahead of its turn."""
     return client.begin(_request(Ops.plan_definition, marks, document, _offered(marks, document)))
 
 
-def _if_accepted(begun: Future[Effect] | None) -> Effect | None:
+def _if_accepted(begun: Future[DefinitionPutJson] | None) -> DefinitionPutJson | None:
     """After a refusal, the ordinary request makes the change or explains the error."""
     with suppress(JobdError):
         return begun.result() if begun else None
@@ -64,7 +67,7 @@ def apply_definition(
     marks: Applied,
     document: Document,
     may_prune: Callable[[Sequence[str]], bool],
-    begun: Future[Effect] | None,
+    begun: Future[DefinitionPutJson] | None,
 ) -> Iterator[dict[str, Any]]:
     """Store a definition. Yield a row for each one that was pruned for it, and then its own row."""
     name = values_of(document)["name"]
@@ -88,8 +91,8 @@ def apply_definition(
 
 
 def plan_definition(
-    client: Client, marks: Applied, document: Document, begun: Future[Effect] | None
-) -> Effect:
+    client: Client, marks: Applied, document: Document, begun: Future[DefinitionPutJson] | None
+) -> DefinitionPutJson:
     """Return the effect that `apply --prune` would have on a definition."""
     plan = partial(_send, client, Ops.plan_definition, marks, document, _offered(marks, document))
     try:
@@ -106,22 +109,25 @@ def plan_definition(
     return effect
 
 
-def _without_conflict(client: Client, document: Document) -> Effect:
+def _without_conflict(client: Client, document: Document) -> DefinitionPutJson:
     """Return the effect that a definition would have if its conflict were resolved."""
     stored = client.find(operation_on("get", id_of(document))) or {}
-    read = {"spec": values_of(document)}
+    read: PipelineReadJson | PlanJson | None = None
     if kind_of(document) == "pipeline":
         read = client.call(Ops.validate_pipeline(body=document.text))
     elif kind_of(document) == "job":
         read = client.call(Ops.plan_job(body=document.text))
+    is_paused = stored.get("state") == "paused" or bool(stored.get("paused"))
     return {
         "id": id_of(document),
         "result": "updated" if stored else "created",
         "replaced": [],
-        "was_paused": stored.get("state") == "paused" or bool(stored.get("paused")),
+        "paused": is_paused,
+        "was_paused": is_paused,
+        "applied_from": None,
         "before": stored.get("spec"),
-        "after": read["spec"],
-        "warnings": read.get("warnings", []),
+        "after": read["spec"] if read else values_of(document),
+        "warnings": read.get("warnings", []) if read else [],
     }
 
 
@@ -133,7 +139,7 @@ def _row_of(document: Document, result: str) -> dict[str, Any]:
     return {"result": result, "name": name, "id": id_of(document), "file": document.place}
 
 
-def note_node_warnings(document: Document, found: list[dict[str, Any]]) -> None:
+def note_node_warnings(document: Document, found: list[PlaceJson]) -> None:
     """Print a node's warnings, except for those that the check of the file has printed."""
     if found and kind_of(document) != "pipeline":
         printed = {(each.path, each.notice.code) for each in findings(document)[1]}
@@ -144,7 +150,7 @@ def note_node_warnings(document: Document, found: list[dict[str, Any]]) -> None:
 
 def _put(
     client: Client, marks: Applied, document: Document, may_prune: Callable[[Sequence[str]], bool]
-) -> Effect:
+) -> DefinitionPutJson:
     given_up = marks.given_up_for(document)
     try:
         return _send(client, Ops.put_definition, marks, document, given_up)
@@ -165,33 +171,33 @@ def _offered(marks: Applied, document: Document) -> list[str]:
 
 def _send(
     client: Client,
-    endpoint: Endpoint,
+    endpoint: Endpoint[DefinitionPutJson],
     marks: Applied,
     document: Document,
     replace: list[str],
     *,
     ignores_project: bool = False,
-) -> Effect:
+) -> DefinitionPutJson:
     asked = _request(endpoint, marks, document, replace, ignores_project=ignores_project)
-    effect: Effect = client.call(asked)
+    effect: DefinitionPutJson = client.call(asked)
     return effect
 
 
 def _request(
-    endpoint: Endpoint,
+    endpoint: Endpoint[DefinitionPutJson],
     marks: Applied,
     document: Document,
     replace: list[str],
     *,
     ignores_project: bool = False,
-) -> Operation[Effect]:
+) -> Operation[DefinitionPutJson]:
     name, owner = values_of(document)["name"], marks.owner_query(document)
     asked = endpoint(name, body=document.text, replace=replace, **owner)
     claim = marks.claim_for(document)._replace(adopts=ignores_project)
     return asked.with_headers(project_headers(claim))
 
 
-def _note_owner(marks: Applied, document: Document, effect: Effect) -> None:
+def _note_owner(marks: Applied, document: Document, effect: DefinitionPutJson) -> None:
     """Say so if a definition existed, but didn't come from these files."""
     subject, own_set = f"{document.place}: {effect['id']}", marks.set_for(document)
     is_updated = effect["result"] == "updated"
@@ -201,7 +207,7 @@ def _note_owner(marks: Applied, document: Document, effect: Effect) -> None:
         if is_updated:
             note(f"{subject} already existed and has been replaced")
         return
-    mark = Mark(**effect["applied_from"] or {})
+    mark = Mark(**applied_from) if (applied_from := effect["applied_from"]) else Mark()
     if marks.adopts:
         if mark.set != own_set:
             note(f"{subject} now belongs to these files")
@@ -222,7 +228,7 @@ def _is_foreign(marks: Applied, document: Document, mark: Mark) -> bool:
     return marks.is_of_project(id_of(document), document) is False
 
 
-def _note_pause(document: Document, effect: Effect) -> None:
+def _note_pause(document: Document, effect: DefinitionPutJson) -> None:
     subject = f"{document.place}: {effect['id']}"
     if not effect["paused"]:
         if effect["was_paused"]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -21,10 +21,14 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.flow import all_items
 from jobd.files.sizes import some_of
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson
+
+
 _REGISTERING_S: Final = 10  # how long a script may take to register its functions again
 
 
-def is_waiting(job: dict[str, Any] | None) -> bool:
+def is_waiting(job: JobJson | None) -> bool:
     """Return whether a job still waits for its `at` or `delay`."""
     return job is not None and job["state"] == "scheduled" and not job["started_at"]
 
@@ -147,7 +151,7 @@ def deleted_row(id_: str) -> dict[str, Any]:
     return {"result": "deleted", "name": name_of(id_), "id": id_, "file": ""}
 
 
-def _cancel(client: Client, job_id: str) -> dict[str, Any] | None:
+def _cancel(client: Client, job_id: str) -> JobDetailJson | None:
     """Cancel and return a job, unless it has stopped waiting."""
     job = client.find(Ops.get_job(job_id))
     if job is None or not is_waiting(job):

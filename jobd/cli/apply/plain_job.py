@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 from urllib.parse import urlencode
 
 from actors.errors import Forbidden
@@ -33,6 +33,11 @@ from jobd.cli.specs.documents import Document, relative_paths, values_of, warn_a
 from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.operation import Operation, as_it_is, json_body
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import AcceptedJson, JobJson
+
+
+T = TypeVar("T")
 _NAMESAKES: Final = 20  # the newest jobs of a name that are considered
 _LISTED: Final = 500  # the namesakes that fit in a header; with more, a spec replaces none
 _CODE_KEYS: Final = ("module", "code", "modules", "files")
@@ -78,13 +83,14 @@ def _submit(client: Client, marks: Applied, document: Document) -> tuple[str, bo
     key = f"apply-{digest_of(values_of(document))}"
     request = _applying(Ops.submit_job, marks, document).with_key(key)
     answer = client.call(request.reading(as_it_is))
-    accepted, is_new = json_body(answer), answer.headers.get("Idempotent-Replayed") != "true"
+    accepted: AcceptedJson = json_body(answer)
+    is_new = answer.headers.get("Idempotent-Replayed") != "true"
     if is_new:
         note_node_warnings(document, [each | {"line": 0} for each in accepted.get("warnings", ())])
     return accepted["id"], is_new
 
 
-def _applying(endpoint: Endpoint, marks: Applied, document: Document) -> Operation[Any]:
+def _applying(endpoint: Endpoint[T], marks: Applied, document: Document) -> Operation[T]:
     """A spec succeeds the last one of its name and project, unless the files have namesakes."""
     claim, namesakes = marks.claim_for(document), marks.namesakes(document)
     place = claim.project.repository or claim.project.folder
@@ -124,7 +130,7 @@ def _note_namesakes(client: Client, marks: Applied, document: Document) -> None:
             warn_about(document, Notice("namesake", text, remedy))
 
 
-def _earlier(client: Client, marks: Applied, name: str) -> list[dict[str, Any]]:
+def _earlier(client: Client, marks: Applied, name: str) -> list[JobJson]:
     """Return the newest jobs of a name that were submitted directly, and before this command."""
     jobs = items_of(client.call(Ops.list_jobs(name=name, limit=_NAMESAKES)), "job")
     direct = [job for job in jobs if not job["cause"] or job["cause"]["kind"] == "job"]

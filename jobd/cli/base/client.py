@@ -75,7 +75,7 @@ class Client(Runner):
         """Perform a step of a longer command, and repeat it while the node is unavailable."""
         return self.call(step._replace(is_step=True))
 
-    def call_unless_cut_off(self, asked: Operation[Any]) -> Any:
+    def call_unless_cut_off(self, asked: Operation[T]) -> T | None:
         """Perform an operation, but return None if no node that responds has a quorum."""
         patience = self.patience._replace(final=(*self.patience.final, NoQuorum.code))
         before, self.patience = self.patience, patience
@@ -86,13 +86,12 @@ class Client(Runner):
         finally:
             self.patience = before
 
-    def find(self, read: Operation[Any]) -> dict[str, Any] | None:
+    def find(self, read: Operation[T]) -> T | None:
         """Return the JSON of an object, or None if it doesn't exist."""
         try:
-            found: dict[str, Any] = self.call(read)
+            return self.call(read)
         except NotFound:
             return None
-        return found
 
     def request(
         self, method: str, target: str, body: bytes = b"", headers: dict[str, str] | None = None

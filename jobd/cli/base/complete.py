@@ -153,7 +153,7 @@ def _pools(client: Client, typed: str) -> Iterator[Proposal]:
 
 def _hooks(client: Client, typed: str) -> Iterator[Proposal]:
     for hook in client.call(Ops.list_hooks(limit=LIMIT))["items"]:
-        yield hook["name"], hook["url"] or hook["starts"]
+        yield hook["name"], hook["url"] or hook["starts"] or ""
 
 
 def _alerts(client: Client, typed: str) -> Iterator[Proposal]:
@@ -164,7 +164,7 @@ def _alerts(client: Client, typed: str) -> Iterator[Proposal]:
 
 def _triggers(client: Client, typed: str) -> Iterator[Proposal]:
     for trigger in client.call(Ops.list_triggers(limit=LIMIT))["items"]:
-        yield trigger["name"], trigger["starts"] or trigger["emits"]
+        yield trigger["name"], trigger["starts"] or trigger["emits"] or ""
 
 
 def _definitions(client: Client, typed: str) -> Iterator[Proposal]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -12,6 +12,10 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.remarks import say_changed
 from jobd.client.referrers import still_needed
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import HookDetailJson
+
 
 even_if_kept_option: Final = click.option(
     "--even-if-kept", is_flag=True, help="Also delete what `jobctl job keep` protects."
@@ -44,7 +48,7 @@ def warn_about_referrers(client: Client, key: str) -> None:
         warn(notice)
 
 
-def warn_about_followers(client: Client, hook: dict[str, Any]) -> None:
+def warn_about_followers(client: Client, hook: HookDetailJson) -> None:
     """Name the definitions that wait for a deleted hook's job, which has a name of its own."""
     if job := hook["spec"].get("job"):
         warn_about_referrers(client, f"job/{job['name']}")

@@ -13,10 +13,13 @@ own    the job's own exit code, with `run`, `wait`, `--wait` and `--follow`
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.errors import ActorUnavailable, JobdError, NodeNeeded, OutcomeUnknown, Unauthenticated
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson
+
 
 CHANGE_FAILED: Final = 1
 USAGE: Final = 64
@@ -146,9 +149,9 @@ def _lacks_address_or_token(error: JobdError) -> bool:
     return isinstance(error, ActorUnavailable) and os.environ.keys().isdisjoint(_CLUSTER_VARIABLES)
 
 
-def of_job(job: Mapping[str, Any]) -> int:
+def of_job(job: JobJson) -> int:
     """Return the exit code for a finished job, as the API returns it."""
-    state = job["state"]
+    state: str = job["state"]
     if state == "succeeded":
         return 0
     if state == "cancelled":

@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.core.text.sizes import gib
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import joined, state_label
 from jobd.cli.base.job_text import display_name
 
-GPU_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import GpuJson, GpuUseJson
+
+
+GPU_COLUMNS: Final[tuple[Column[GpuJson], ...]] = (
     ("NODE", lambda gpu: gpu["node_name"]),
     ("GPU", lambda gpu: str(gpu["index"])),
     ("NAME", lambda gpu: gpu["name"]),
     ("LOAD", lambda gpu: _known("{}%", gpu.get("load_percent"))),
     ("TEMP", lambda gpu: _known("{}C", gpu.get("temperature_c"))),
-    ("USED", lambda gpu: "" if gpu.get("used_bytes") is None else gib(gpu["used_bytes"])),
+    ("USED", lambda gpu: "" if (used := gpu.get("used_bytes")) is None else gib(used)),
     ("FREE", lambda gpu: f"{gpu['free_bytes'] / 2**30:.3g}/{gib(gpu['memory_bytes'])}"),
     ("STATE", lambda gpu: ": ".join(filter(None, (gpu["state"], gpu["reason"])))),
 )
-GPU_LAYOUT: Final = Layout(
+GPU_LAYOUT: Final[Layout[GpuJson]] = Layout(
     cells={
         "NAME": lambda gpu: model_of(gpu),
         "STATE": lambda gpu: joined(state_label(gpu["state"]), gpu["reason"], by=": "),
@@ -30,12 +34,12 @@ GPU_LAYOUT: Final = Layout(
 )
 
 
-def model_of(gpu: dict[str, Any]) -> str:
+def model_of(gpu: GpuJson) -> str:
     """Return a GPU's name without its brand, such as `RTX 4090`."""
     return str(gpu["name"]).removeprefix("NVIDIA ").removeprefix("GeForce ") or "unknown GPU"
 
 
-def use_text(use: dict[str, Any]) -> str:
+def use_text(use: GpuUseJson) -> str:
     """Describe an attempt's use of a GPU, such as `99% load, 14 GiB used, peak 15 GiB`."""
     own: list[str] = []
     card: list[str] = []
@@ -48,14 +52,14 @@ def use_text(use: dict[str, Any]) -> str:
     return ", ".join([*own, f"whole card: {', '.join(card)}"] if card else own)
 
 
-def use_lines(gpus: list[dict[str, Any]]) -> list[str]:
+def use_lines(gpus: list[GpuJson]) -> list[str]:
     """Return a line for each measured attempt on these GPUs."""
     return [
         f"{gpu['node_name']}, GPU {gpu['index']}: {display_name(job)} reserves "
-        f"{gib(job['memory_bytes'])}; {use_text(job['use'])}"
+        f"{gib(job['memory_bytes'])}; {use_text(use)}"
         for gpu in gpus
         for job in gpu["jobs"]
-        if job.get("use")
+        if (use := job.get("use"))
     ]
 
 

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from functools import partial
 from operator import itemgetter
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from actors.model.ids import is_id
 from jobd.cli.base.ending import shown_id
@@ -22,7 +22,6 @@ from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.resumed_job import jobs_to_resume, warn_of_unfinished
 from jobd.cli.base.session import LISTED, STATES, Session, only_of
 from jobd.client.job_names import (
-    Job,
     Named,
     filters_for,
     folder_of,
@@ -34,6 +33,9 @@ from jobd.client.job_names import (
 )
 from jobd.client.lost_data import missing_history
 from jobd.client.short_ids import id_with_part
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson
 
 
 class Need(NamedTuple):
@@ -120,7 +122,9 @@ def whole_broadcast(session: Session, name: str, job_id: str) -> str:
     return str(group_id) if peek(session.client, "broadcast", group_id) else ""
 
 
-def _is_passed_over(session: Session, name: str, job: Job, places: Sequence[str | Path]) -> bool:
+def _is_passed_over(
+    session: Session, name: str, job: JobJson, places: Sequence[str | Path]
+) -> bool:
     """Return whether a job of this name comes from elsewhere, although your folder has its own."""
     if sent_from(job) in ("", *real_paths(places)):
         return False
@@ -140,13 +144,13 @@ def _named(session: Session, name: str, need: Need, places: Sequence[str | Path]
     return named
 
 
-def _has_name(job: Job, name: str) -> bool:
+def _has_name(job: JobJson, name: str) -> bool:
     return bool(job["name"] == name or name.startswith(f"{job['name']} "))
 
 
 def _chosen(
     session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named
-) -> Job:
+) -> JobJson:
     newest = named.jobs[0]
     if need.refuses:
         only = session.only("job", name, need.ended, filters_for(name) | {"name": named.names})
@@ -162,7 +166,12 @@ def _chosen(
 
 
 def _say_choice(
-    session: Session, name: str, need: Need, places: Sequence[str | Path], named: Named, job: Job
+    session: Session,
+    name: str,
+    need: Need,
+    places: Sequence[str | Path],
+    named: Named,
+    job: JobJson,
 ) -> None:
     """Name the chosen job, unless the name simply means its newest job. Raises Failure."""
     folder = folder_of(job) if need == FROM_JOB else named.sent_from(job)
@@ -189,7 +198,7 @@ def _say_choice(
         remark(f"{text}.")
 
 
-def _in_doubt(session: Session, jobs: list[Job], cause: str, advice: str = "") -> Failure:
+def _in_doubt(session: Session, jobs: list[JobJson], cause: str, advice: str = "") -> Failure:
     """List the jobs that a name may mean, and return the refusal."""
     from jobd.cli.base.candidates import candidate_lines  # only a refusal draws this list
 
@@ -197,7 +206,7 @@ def _in_doubt(session: Session, jobs: list[Job], cause: str, advice: str = "") -
     return Failure(cause, remedy=f"Use an id instead of the name.{advice}", exit_code=USAGE)
 
 
-def surprise_in(name: str, named: Named, job: Job, need: Need = NEWEST) -> str:
+def surprise_in(name: str, named: Named, job: JobJson, need: Need = NEWEST) -> str:
     """Return the words to follow the chosen job's id, or "" if the choice needs no note."""
     folder = named.sent_from(job)
     foreign_folder = "" if folder in real_paths((".",)) else folder
@@ -205,16 +214,16 @@ def surprise_in(name: str, named: Named, job: Job, need: Need = NEWEST) -> str:
     return _described(job, reasons) if reasons else ""
 
 
-def _is_one_of_sweep(job: Job, name: str, need: Need) -> bool:
+def _is_one_of_sweep(job: JobJson, name: str, need: Need) -> bool:
     is_picked = " " in name or need.refuses  # as in `train lr=0.1`, or as the only job that fits
     return bool(sweep_label(job)) and not (is_picked or need.takes_sweep)
 
 
-def _reasons(name: str, need: Need, named: Named, job: Job, foreign_folder: str) -> list[str]:
+def _reasons(name: str, need: Need, named: Named, job: JobJson, foreign_folder: str) -> list[str]:
     """Return what you may not expect of the job that a name means."""
     reasons = ["one job of a sweep"] if _is_one_of_sweep(job, name, need) else []
-    if job.get("broadcast") and not (need.refuses or need.takes_sweep):
-        reasons.append(f"one job of broadcast {shown_id(job['broadcast'])}")
+    if (broadcast := job.get("broadcast")) and not (need.refuses or need.takes_sweep):
+        reasons.append(f"one job of broadcast {shown_id(broadcast)}")
     if foreign_folder:
         reasons.append(f"sent from {foreign_folder}")
     elif newer := [other for other in named.others if other["id"] > job["id"]]:  # ids sort by time
@@ -222,5 +231,5 @@ def _reasons(name: str, need: Need, named: Named, job: Job, foreign_folder: str)
     return reasons
 
 
-def _described(job: Job, reasons: list[str]) -> str:
+def _described(job: JobJson, reasons: list[str]) -> str:
     return ", ".join([f"({display_name(job)}, {job['state']})", *reasons])

@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from actors import limits
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
 from jobd.cli.base.resumed_job import has_checkpoint
-from jobd.cli.base.screen_reads import hinted_id, if_available
+from jobd.cli.base.screen_reads import available_items, hinted_id, if_available
 from jobd.cli.base.session import STATES
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items, run_flow
-from jobd.client.job_names import Job
 from jobd.client.lasting_folder import has_lasting_folder
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson
 
-def _is_finished(job: Job) -> bool:
+
+def _is_finished(job: JobJson) -> bool:
     return job["state"] in STATES["job", True]
 
 
-def has_results(client: Client, job: Job) -> bool:
+def has_results(client: Client, job: JobJson) -> bool:
     """Return whether a job has left an output, a checkpoint or files, or may still do so."""
     if not _is_finished(job):
         return True
@@ -32,20 +36,20 @@ def has_results(client: Client, job: Job) -> bool:
     return bool(detail.get("left_files")) or has_checkpoint(detail) or _has_artifacts(client, job)
 
 
-def _has_output(client: Client, job: Job) -> bool:
-    text = if_available(client, Ops.get_job(job["id"], output=True)).get("output_json")
-    return text not in (None, "null")
+def _has_output(client: Client, job: JobJson) -> bool:
+    detail = if_available(client, Ops.get_job(job["id"], output=True))
+    return detail is not None and detail.get("output_json") not in (None, "null")
 
 
-def _has_artifacts(client: Client, job: Job) -> bool:
+def _has_artifacts(client: Client, job: JobJson) -> bool:
     results = all_items(Ops.list_results(job["id"], limit=limits.LIST_ITEMS))
     if any(each["files"] for each in run_flow(results, client.persist)):
         return True
     uncollected = Ops.list_job_folders(job["id"], uncollected=True)
-    return job["state"] != "succeeded" and bool(if_available(client, uncollected).get("items"))
+    return job["state"] != "succeeded" and bool(available_items(client, uncollected))
 
 
-def check_artifacts(client: Client, jobs: list[Job], usage: str, *, may_run: bool) -> None:
+def check_artifacts(client: Client, jobs: list[JobJson], usage: str, *, may_run: bool) -> None:
     """Raise Failure if the first of a name's jobs has no artifacts, or failed after a success.
 
     `usage` precedes a job's id in the remedy. With `may_run`, an unfinished job may have files.
@@ -60,7 +64,7 @@ def check_artifacts(client: Client, jobs: list[Job], usage: str, *, may_run: boo
         check_no_better_job(client, job, jobs, usage)
 
 
-def check_no_better_job(client: Client, job: Job, jobs: list[Job], usage: str) -> None:
+def check_no_better_job(client: Client, job: JobJson, jobs: list[JobJson], usage: str) -> None:
     """Raise Failure if a job hasn't succeeded, but an earlier one has. Its files may be partial."""
     earlier = (each for each in jobs if each["id"] < job["id"])  # ids sort by time
     good = next((each for each in earlier if each["state"] == "succeeded"), None)
@@ -73,14 +77,14 @@ def check_no_better_job(client: Client, job: Job, jobs: list[Job], usage: str) -
         )
 
 
-def _without_artifacts(client: Client, job: Job, good: Job | None, usage: str) -> Failure:
+def _without_artifacts(client: Client, job: JobJson, good: JobJson | None, usage: str) -> Failure:
     job_id = hinted_id(client, job["id"])
     cause = f"job {shown_id(job['id'])} has left no artifacts ({job['sentence']})"
     remedy = f"`jobctl get {job_id}` shows how it ended."
     if not _is_finished(job):
         cause = f"job {shown_id(job['id'])} hasn't finished, so it has no artifacts yet"
         remedy = f"To wait for it, put `jobctl wait {job_id} &&` before your command."
-    elif if_available(client, Ops.list_job_folders(job["id"])).get("items"):
+    elif available_items(client, Ops.list_job_folders(job["id"])):
         remedy += f" `jobctl job download {job_id} --folder` gets the files in its kept folder."
     if good:
         good_id = hinted_id(client, good["id"])

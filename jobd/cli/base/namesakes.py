@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal, overload
 
 import click
 
@@ -19,17 +20,25 @@ from jobd.client.endpoints import Ops, endpoint_named
 from jobd.client.job_names import jobs_named
 from jobd.client.retry import without_waiting
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson
+
+
 _REMOVING: Final = ("cancel", "delete")
 
 
-def peek(client: Client, noun: str, name: str) -> dict[str, Any] | None:
+@overload
+def peek(client: Client, noun: Literal["job"], name: str) -> JobDetailJson | None: ...
+@overload
+def peek(client: Client, noun: str, name: str) -> Any: ...
+def peek(client: Client, noun: str, name: str) -> Any:
     """Return a resource for a hint, or None if it is missing or can't be read."""
     with suppress(JobdError), without_waiting():
         return client.find(endpoint_named(f"get_{noun}")(name))
     return None
 
 
-def mention_starter(client: Client, job: dict[str, Any] | None, reference: str) -> None:
+def mention_starter(client: Client, job: JobJson | None, reference: str) -> None:
     """Say that a schedule or a trigger remains, if a job was referred to by their name."""
     if job is None or job["name"] != reference:
         return
@@ -60,7 +69,7 @@ def _definitions(client: Client, name: str) -> list[Definition]:
     return []
 
 
-def mention_definition(noun: str, found: dict[str, Any]) -> None:
+def mention_definition(noun: str, found: Mapping[str, Any]) -> None:
     """Say that a schedule, a trigger or a hook remains, and how to stop it."""
     if (state := _state_of(found)) != "finished" and not found.get("manual"):
         status = "is paused, but still exists" if state == "paused" else "continues"
@@ -110,7 +119,7 @@ def other_kind_remedy(kind: str, *names: str) -> str:
     return kind_remedy(kind, _verb(), names)
 
 
-def _state_of(starter: dict[str, Any]) -> str:
+def _state_of(starter: Mapping[str, Any]) -> str:
     """Return the state of a schedule or a trigger, such as `paused` or `finished`."""
     if starter.get("finished"):
         return "finished"

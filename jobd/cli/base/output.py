@@ -6,9 +6,9 @@ import json
 import shlex
 import sys
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
@@ -22,6 +22,12 @@ from jobd.cli.base.shown import one_line, unmarked
 from jobd.cli.base.suggestions import with_options
 from jobd.client.lost_data import missing_history
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import HookDetailJson, ItemsJson, TriggerDetailJson
+
+
+T = TypeVar("T")
+Json = TypeVar("Json", bound=Mapping[str, Any])
 FORMATS: Final = ("table", "wide", "json", "yaml", "name")
 # As in `actors.core.spec.quantity`. Importing that would load the whole spec reader.
 UNIT_MS: Final = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1_000, "ms": 1}
@@ -35,7 +41,7 @@ _COLOURS: Final = {
 
 _SHOWN_CHARS: Final = 4_000
 _SHOWN_KEYS: Final = 100
-_AS_IN_A_PIPE: Final = Layout()
+_AS_IN_A_PIPE: Final[Layout[object]] = Layout()
 
 
 output_option = click.option(
@@ -49,20 +55,20 @@ output_option = click.option(
 )
 
 
-def number_column(title: str, field: str) -> Column:
+def number_column(title: str, field: str) -> Column[Mapping[str, Any]]:
     """Return the column of a number that may be unknown."""
     return title, lambda item: "" if item[field] is None else str(item[field])
 
 
 def print_items(
     form: str,
-    body: dict[str, Any],
+    body: ItemsJson[Json],
     *,
     kind: str,
-    columns: Sequence[Column],
-    wide: Sequence[Column] = (),
+    columns: Sequence[Column[Json]],
+    wide: Sequence[Column[Json]] = (),
     key: str = "id",
-    layout: Layout = _AS_IN_A_PIPE,
+    layout: Layout[Json] = _AS_IN_A_PIPE,
 ) -> None:
     """Print a list from the API. The format `name` prints `<kind>/<key>` on each line."""
     items = items_of(body, kind)
@@ -77,14 +83,14 @@ def print_items(
         )
         if cursor := body.get("next_cursor"):
             flag = "--after" if kind == "event" else "--cursor"
-            note(f"jobctl: there are more; continue with {flag} {shlex.quote(cursor)}")
+            note(f"jobctl: there are more; continue with {flag} {shlex.quote(str(cursor))}")
 
 
 def item_lines(
     form: str,
-    columns: Sequence[Column],
-    items: Sequence[dict[str, Any]],
-    layout: Layout = _AS_IN_A_PIPE,
+    columns: Sequence[Column[T]],
+    items: Sequence[T],
+    layout: Layout[T] = _AS_IN_A_PIPE,
 ) -> list[str]:
     """Return a list in its layout for a terminal, or else as a table with all columns."""
     from jobd.cli.base.drawing.lists import list_lines
@@ -92,20 +98,19 @@ def item_lines(
     return list_lines(layout, items, columns) if is_screen(form) else table_lines(columns, items)
 
 
-def items_of(page: dict[str, Any], noun: str) -> list[dict[str, Any]]:
+def items_of(page: ItemsJson[T], noun: str) -> list[T]:
     """Return the items of a page, with a warning if it lacks those of the history."""
     if page.get("partial"):
         warn(missing_history(noun))
-    items: list[dict[str, Any]] = page["items"]
-    return items
+    return page["items"]
 
 
 def print_one(
     form: str,
-    body: dict[str, Any],
+    body: Json,
     *,
     name: str,
-    screen: Callable[[dict[str, Any]], list[str]] | None = None,
+    screen: Callable[[Json], list[str]] | None = None,
 ) -> None:
     """Print one object. `screen` draws it on a terminal, and a pipe gets a field on each line."""
     if form in ("json", "yaml"):
@@ -137,13 +142,13 @@ def _echo(text: str, *, err: bool = False) -> None:
     click.echo(text, file=stream if stream.isatty() else None, err=err)
 
 
-def field_lines(form: str, body: dict[str, Any]) -> list[str]:
+def field_lines(form: str, body: Mapping[str, Any]) -> list[str]:
     """Return one line for each of an object's fields. Only `wide` includes empty fields.
 
     A large value, such as a job's input, is replaced by its size.
     """
     if isinstance(spec := body.get("spec"), dict) and "description" in spec:
-        body = body | {"description": spec["description"]}
+        body = {**body, "description": spec["description"]}
     width = max(map(len, body))
     return [
         f"{field:<{width}}  {one_line(cell(value))}".rstrip()
@@ -152,7 +157,12 @@ def field_lines(form: str, body: dict[str, Any]) -> list[str]:
     ]
 
 
-def table_lines(columns: Sequence[Column], items: Sequence[dict[str, Any]]) -> list[str]:
+def without(body: Mapping[str, Any], *fields: str) -> dict[str, Any]:
+    """Return an object without the fields that are shown in another place."""
+    return {field: value for field, value in body.items() if field not in fields}
+
+
+def table_lines(columns: Sequence[Column[T]], items: Sequence[T]) -> list[str]:
     """Return a table for a pipe or `-o wide`: the titles, and then one row for each item."""
     rows = [[title for title, _ in columns]]
     rows += [[one_line(value(item) or "") or "-" for _, value in columns] for item in items]
@@ -171,7 +181,7 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     ]
 
 
-def note_problems(file: str | None, problems: Iterable[dict[str, Any]]) -> None:
+def note_problems(file: str | None, problems: Iterable[Mapping[str, Any]]) -> None:
     """Print each problem of a spec, with its position if that is known."""
     from jobd.cli.base.typed_flags import label_of  # few commands have a problem
 
@@ -181,7 +191,7 @@ def note_problems(file: str | None, problems: Iterable[dict[str, Any]]) -> None:
         note(f"{place}{flag or problem['path']}: {problem['message']}")
 
 
-def _position(file: str, found: dict[str, Any]) -> str:
+def _position(file: str, found: Mapping[str, Any]) -> str:
     return f"{file}:{found['line']}:{found['column']}" if found["line"] else file
 
 
@@ -191,7 +201,7 @@ def rejected_spec(file: str | None, error: InvalidSpec) -> Failure:
     return Failure("", remedy=error.remedy, exit_code=INVALID_SPEC)
 
 
-def note_warnings(file: str | None, warnings: Iterable[dict[str, Any]]) -> None:
+def note_warnings(file: str | None, warnings: Iterable[Mapping[str, Any]]) -> None:
     """Print the warnings of a valid spec, apart from those that it ignores."""
     for warning in warnings:
         if warning.get("ignored"):
@@ -204,13 +214,13 @@ def note_warnings(file: str | None, warnings: Iterable[dict[str, Any]]) -> None:
         warn(notice, _position(file, warning) if file else "")
 
 
-def warning_lines(definition: dict[str, Any]) -> list[str]:
+def warning_lines(definition: HookDetailJson | TriggerDetailJson) -> list[str]:
     """Return the warnings of a stored hook or trigger, apart from those that it ignores."""
     warnings = definition.get("warnings", ())
     return [_notice_in(warning).line for warning in warnings if not warning.get("ignored")]
 
 
-def _notice_in(warning: dict[str, Any]) -> Notice:
+def _notice_in(warning: Mapping[str, Any]) -> Notice:
     return Notice(warning["code"], warning["text"], warning.get("remedy", ""))
 
 
@@ -251,7 +261,7 @@ def warning_line(notice: Notice, place: str = "") -> str:
     return f"{place or 'jobctl'}: warning: {notice.line}"
 
 
-def state(item: dict[str, Any]) -> str:
+def state(item: Mapping[str, Any]) -> str:
     """Return a job's state, in color if colors are on."""
     return coloured(str(item["state"]), _COLOURS.get(str(item["state"])))
 
@@ -297,13 +307,13 @@ def because(reason: dict[str, Any]) -> str:
     return f"{reason['message']} ({due})"
 
 
-def _print_data(form: str, body: dict[str, Any]) -> None:
+def _print_data(form: str, body: Mapping[str, Any]) -> None:
     if form == "json":
         click.echo(json.dumps(body, indent=2, ensure_ascii=False))
         return
     from actors.core.spec.yaml_writer import as_yaml
 
-    click.echo(as_yaml([body]), nl=False)
+    click.echo(as_yaml([dict(body)]), nl=False)
 
 
 def cell(value: Any) -> str:

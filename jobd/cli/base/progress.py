@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -21,6 +21,10 @@ from jobd.cli.base.output import because, note, warned_codes
 from jobd.cli.base.status_line import StatusLine
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson, LogLineJson
+
 
 FIRST_S: Final = 0.7  # what is over by then needs no line
 AGAIN_S: Final = 1.0
@@ -46,7 +50,7 @@ _NOT_STARTED: Final = ("scheduled", "waiting", "pending")
 
 @contextmanager
 def telling_why(
-    client: Client, job_id: str, on_running: Callable[[dict[str, Any]], None] | None = None
+    client: Client, job_id: str, on_running: Callable[[JobDetailJson], None] | None = None
 ) -> Iterator[StatusLine]:
     """Say from time to time how a job stands, and why it does not run, until the line is closed.
 
@@ -55,7 +59,7 @@ def telling_why(
     line, may_explain = StatusLine(), True
     was_warned = line.on and "no_fitting_node" in warned_codes()
 
-    def explain(job: dict[str, Any]) -> dict[str, Any]:
+    def explain(job: JobDetailJson) -> dict[str, Any]:
         nonlocal may_explain
         try:
             if may_explain and _waits(job):
@@ -113,19 +117,19 @@ def node_lines(why: dict[str, Any]) -> Iterator[str]:
                 yield f"{node['name']}: {because(reason)}"
 
 
-def _waits(job: dict[str, Any]) -> bool:
+def _waits(job: JobDetailJson) -> bool:
     if job.get("pool"):
         return True  # it may wait there, or the pool may have a problem
     return job["state"] in _NOT_STARTED or "pending" in (job["task_states"] or ())
 
 
-def lines_of(record: dict[str, Any]) -> list[str]:
+def lines_of(record: LogLineJson) -> list[str]:
     """Return the lines of JobD's own note or progress, without their prefix and colors."""
-    lines = click.unstyle(record.get("text", "")).splitlines()
+    lines = click.unstyle(record.get("text") or "").splitlines()
     return list(filter(None, (line.removeprefix("[jobd] ").strip() for line in lines)))
 
 
-def _preparation(client: Client, job: dict[str, Any]) -> str:
+def _preparation(client: Client, job: JobJson) -> str:
     """Return how far a job's installation, build or pull is, or "" if none is under way."""
     if job["state"] != "running":
         return ""
@@ -136,7 +140,7 @@ def _preparation(client: Client, job: dict[str, Any]) -> str:
     return ""
 
 
-def _standing(job: dict[str, Any], why: dict[str, Any]) -> str:
+def _standing(job: JobDetailJson, why: dict[str, Any]) -> str:
     subject, text = f"job {display_name(job)} is", str(job["sentence"])
     if job["task_states"]:
         counts = ", ".join(f"{count} {state}" for state, count in job["task_states"].items())

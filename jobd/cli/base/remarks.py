@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -16,6 +16,10 @@ from jobd.cli.base.drawing.words import as_sentence, capitalized, dim, mark, rel
 from jobd.cli.base.output import note
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import AcceptedJson, DefinitionPutJson, ScheduleJson, UnpinnedJson
+
 
 _KIND: Final = re.compile(r"^([a-z-]+)/")
 
@@ -39,7 +43,7 @@ def say_done(text: str, *, plain: str = "") -> None:
         note(plain)
 
 
-def say_place(saved: dict[str, Any], *, with_flags: bool = False) -> None:
+def say_place(saved: AcceptedJson | DefinitionPutJson, *, with_flags: bool = False) -> None:
     """Say where a definition will run, and take that out of the node's response.
 
     Output for scripts thus keeps its shape. An unchanged definition gets no line.
@@ -53,7 +57,7 @@ def say_place(saved: dict[str, Any], *, with_flags: bool = False) -> None:
     note(legible(as_sentence(message)))
 
 
-def _advice_with_flags(unpinned: dict[str, Any]) -> str:
+def _advice_with_flags(unpinned: UnpinnedJson) -> str:
     """Reword a node's advice on placement for a definition that has no spec file."""
     import msgspec  # which most commands needn't load
 
@@ -101,7 +105,7 @@ def say_next_run(client: Client, schedule_name: str) -> None:
             remark(_next_run(client.call(Ops.get_schedule(schedule_name))))
 
 
-def _next_run(schedule: dict[str, Any]) -> str:
+def _next_run(schedule: ScheduleJson) -> str:
     name, next_at = schedule["name"], schedule["next_at"]
     # An interval is the same in every zone.
     zone = f" Its time zone is {schedule['timezone']}." if schedule["cron"] else ""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 import click
 
@@ -16,6 +16,13 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Endpoint
 from jobd.client.left_records import deleting
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import PageJson
+
+
+Listed = TypeVar("Listed")
+T = TypeVar("T", bound=Mapping[str, Any])
+
 
 class ResourceCommands:
     """Adds commands to the group of a resource. `names` completes the names of that resource."""
@@ -25,11 +32,33 @@ class ResourceCommands:
         self._kind = str(group.name)
         self._name_argument = click.argument("name", type=names)
 
+    @overload
     def add_list(
         self,
-        list_: Endpoint,
-        columns: Sequence[Column],
-        layout: Layout,
+        list_: Endpoint[PageJson[T]],
+        columns: Sequence[Column[T]],
+        layout: Layout[T],
+        text: str,
+        *,
+        key: str = ...,
+    ) -> None: ...
+
+    @overload
+    def add_list(
+        self,
+        list_: Endpoint[PageJson[Listed]],
+        columns: Sequence[Column[T]],
+        layout: Layout[T],
+        text: str,
+        more: Callable[[Session, Listed], T],
+        key: str = ...,
+    ) -> None: ...
+
+    def add_list(
+        self,
+        list_: Endpoint[PageJson[Any]],
+        columns: Sequence[Column[T]],
+        layout: Layout[T],
         text: str,
         more: Callable[[Session, Any], Any] = lambda _, item: item,
         key: str = "name",
@@ -46,7 +75,7 @@ class ResourceCommands:
             page["items"] = [more(session, item) for item in page["items"]]
             print_items(form, page, kind=self._kind, columns=columns, key=key, layout=layout)
 
-    def add_delete(self, delete: Endpoint, text: str) -> None:
+    def add_delete(self, delete: Endpoint[None], text: str) -> None:
         """Add `delete` with this help text."""
 
         @self._group.command("delete", help=text)

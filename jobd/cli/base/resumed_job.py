@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -16,10 +17,15 @@ from jobd.cli.base.output import is_attended, note, warn
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import STATES
 from jobd.client.endpoints import Ops
-from jobd.client.job_names import Job, folder_of, real_paths
+from jobd.client.job_names import folder_of, real_paths
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson
 
 
-def jobs_to_resume(client: Client, jobs: list[Job], places: Sequence[str | Path]) -> list[Job]:
+def jobs_to_resume(
+    client: Client, jobs: list[JobJson], places: Sequence[str | Path]
+) -> list[JobJson]:
     """Return the job to resume among the finished `jobs` of a name, which begin with the newest.
 
     If none was sent from `places`, the result also has the rivals from further folders.
@@ -38,7 +44,7 @@ def jobs_to_resume(client: Client, jobs: list[Job], places: Sequence[str | Path]
     return [chosen, *(job for job in rivals if has_checkpoint(_detail(client, job)))]
 
 
-def _confirm_foreign(client: Client, job: Job) -> None:
+def _confirm_foreign(client: Client, job: JobJson) -> None:
     """Ask before a resume takes the checkpoint from another project. Raises Failure, Abort."""
     fact = (
         f"the newest job of that name was sent from {folder_of(job)}, so its checkpoint may be "
@@ -53,7 +59,7 @@ def _confirm_foreign(client: Client, job: Job) -> None:
     click.confirm(f"{capitalized(fact)}. Resume it anyway?", abort=True, err=True)
 
 
-def warn_of_unfinished(client: Client, jobs: list[Job], resumed: Job) -> None:
+def warn_of_unfinished(client: Client, jobs: list[JobJson], resumed: JobJson) -> None:
     """Warn of a newer job. After a closed terminal, the job to continue may still be running."""
     newer = next((job for job in jobs if job["state"] in STATES["job", False]), None)
     if newer and newer["id"] > resumed["id"]:  # ids sort by time
@@ -62,17 +68,16 @@ def warn_of_unfinished(client: Client, jobs: list[Job], resumed: Job) -> None:
         warn(Notice("newer_job_unfinished", text, remedy))
 
 
-def has_checkpoint(detail: Job) -> bool:
+def has_checkpoint(detail: JobDetailJson) -> bool:
     """Return whether a job has saved something that a resume would get."""
     return bool(detail.get("checkpoints")) and detail["has_saved"]
 
 
-def _detail(client: Client, job: Job) -> Job:
-    detail: Job = client.call(Ops.get_job(job["id"]))
-    return detail
+def _detail(client: Client, job: JobJson) -> JobDetailJson:
+    return client.call(Ops.get_job(job["id"]))
 
 
-def _newest_with_save(client: Client, jobs: list[Job]) -> Job:
+def _newest_with_save(client: Client, jobs: list[JobJson]) -> JobJson:
     with_logs = []
     for index, job in enumerate(jobs):
         detail = _detail(client, job)
@@ -86,7 +91,7 @@ def _newest_with_save(client: Client, jobs: list[Job]) -> Job:
     return jobs[0]
 
 
-def _name_earlier_save(client: Client, chosen: Job, earlier: list[Job]) -> None:
+def _name_earlier_save(client: Client, chosen: JobDetailJson, earlier: list[JobJson]) -> None:
     """No list of file names tells a checkpoint from a file of settings, so let the user compare."""
     if not (files := _saved_files(chosen)):
         return
@@ -99,5 +104,5 @@ def _name_earlier_save(client: Client, chosen: Job, earlier: list[Job]) -> None:
         )
 
 
-def _saved_files(detail: Job) -> str:
+def _saved_files(detail: JobDetailJson) -> str:
     return ", ".join(path for left in detail.get("left_files", ()) for path in left["paths"])

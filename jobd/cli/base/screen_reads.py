@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import click
 
@@ -18,20 +18,32 @@ from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import without_waiting
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import ItemsJson, JobDetailJson, JobJson, LogLineJson
+
+
+T = TypeVar("T")
 _LOG_LINES: Final = 5
 _LOG_WAIT_S: Final = 2.0
 _RUNS: Final = 100
 
 
-def if_available(client: Client, read: Operation[Any]) -> dict[str, Any]:
-    """Return a response, or {} if the token is too narrow, or the node is away."""
+def if_available(client: Client, read: Operation[T]) -> T | None:
+    """Return a response, or None if the token is too narrow, or the node is away."""
     with suppress(JobdError), without_waiting():
-        return dict(client.call(read))
-    return {}
+        return client.call(read)
+    return None
+
+
+def available_items(client: Client, read: Operation[ItemsJson[T]]) -> list[T]:
+    """Return the items of a list, or no items if the list isn't available."""
+    page = if_available(client, read)
+    return page["items"] if page else []
 
 
 def _is_narrow(client: Client) -> bool:
-    return bool(if_available(client, Ops.get_session()).get("only"))
+    session = if_available(client, Ops.get_session())
+    return bool(session and session.get("only"))
 
 
 def needing_run_scope(client: Client, lead: str) -> str:
@@ -42,7 +54,7 @@ def needing_run_scope(client: Client, lead: str) -> str:
 def accepts_short_ids(client: Client) -> bool:
     """Return whether the token can resolve a short id. A narrow token can't search."""
     session = if_available(client, Ops.get_session())
-    return bool(session) and not session.get("only")
+    return session is not None and not session.get("only")
 
 
 def usable_id(client: Client, id_: str) -> str:
@@ -60,18 +72,19 @@ def hinted_id(client: Client, id_: str) -> str:
     return usable_id(client, id_) if is_watched() else id_
 
 
-def last_lines(client: Client, job: dict[str, Any]) -> list[str]:
+def last_lines(client: Client, job: JobDetailJson) -> list[str]:
     """Return the end of the log of a job or its failed task, without colors and redrawn text."""
     read = Ops.read_logs(job["id"], task=job.get("failed_task") or 0, tail=2 * _LOG_LINES)
     # If the job's node has just gone to sleep, the read takes a quarter of a minute to fail.
-    page: dict[str, Any] = {}
-    reader = threading.Thread(target=lambda: page.update(if_available(client, read)), daemon=True)
+    records: list[LogLineJson] = []
+    reader = threading.Thread(
+        target=lambda: records.extend(available_items(client, read)), daemon=True
+    )
     reader.start()
     reader.join(_LOG_WAIT_S)
     if reader.is_alive():
         return [dim("(the node with the log is not responding)")]
-    records = page.get("items", ())
-    text = click.unstyle("".join(record.get("text", "") for record in records))
+    text = click.unstyle("".join(record.get("text") or "" for record in records))
     lines = [line.rstrip().rpartition("\r")[2] for line in text.split("\n")]
     return [line for line in lines if line and not line.startswith("::report ")][-_LOG_LINES:]
 
@@ -84,13 +97,13 @@ class JobTitles:
         self._pipelines: dict[str, str] = {}
         self._newest_run = ""
 
-    def of(self, job: dict[str, Any]) -> str:
+    def of(self, job: JobJson) -> str:
         """Return a job's title. One request serves a whole list, until a newer run appears."""
         run_id = job["run"]
         if not run_id or not job["step"]:
             return display_name(job)
         if run_id > self._newest_run:  # ids sort by time
-            runs = if_available(self._client, Ops.list_runs(limit=_RUNS)).get("items", ())
+            runs = available_items(self._client, Ops.list_runs(limit=_RUNS))
             self._pipelines = {run["id"]: run["pipeline"] for run in runs}
             self._newest_run = max([run_id, *self._pipelines])
         return f"{self._pipelines.get(run_id) or short(run_id)}/{job['step']}"

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import click
 from click.core import ParameterSource
@@ -28,10 +28,12 @@ from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
 
 if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, RunJson, StepJson
     from jobd.files.answers import Side
     from jobd.files.downloads.merge import Before
     from jobd.files.sources import Prepared
 
+Work = TypeVar("Work", bound="JobJson | RunJson")
 LISTED: Final = 10  # of those that a name may mean
 STATES: Final[dict[tuple[str, bool | None], tuple[str, ...]]] = {  # (noun, whether it has ended)
     ("job", False): ("scheduled", "waiting", "pending", "running"),
@@ -69,7 +71,7 @@ class Session:
         self.line: Callable[..., str] | None = None  # returns the typed line with further flags
         self.use: dict[str, Side] = {}  # the answers of --use, by the paths as typed
         self.origins: dict[Path, dict[str, str]] = {}  # the headers for each folder that was sent
-        self.listed: dict[str, dict[str, Any]] = {}  # by id, as they were when found by name
+        self.listed: dict[str, JobJson] = {}  # by id, as they were when found by name
 
     @cached_property
     def client(self) -> Client:
@@ -92,7 +94,7 @@ class Session:
         except Forbidden:  # a narrow token sees only the ids
             return {}
 
-    def place_of(self, job: dict[str, Any]) -> str:
+    def place_of(self, job: JobJson) -> str:
         """Return the name of a job's node, or of its pool, whose holder doesn't run the job."""
         return f"pool/{job['pool']}" if job.get("pool") else self.node_name(job["node"])
 
@@ -157,14 +159,14 @@ class Session:
         if job and job["tasks"] > 1:
             note(f"jobctl: using task 0 of the job's {job['tasks']} tasks; --task chooses another")
 
-    def remember(self, item: dict[str, Any]) -> str:
-        """Keep a job or a run that was found by its name, and return its id."""
+    def remember(self, item: JobJson) -> str:
+        """Keep a job that was found by its name, and return its id."""
         self.listed[item["id"]] = item
         return str(item["id"])
 
     def only(
         self, noun: str, name: str, ended: bool | None, filters: dict[str, Any]
-    ) -> dict[str, Any] | None:
+    ) -> JobJson | None:
         """Return the only job or run of a name in some states. List several, and raise Failure."""
         states = STATES.get((noun, ended))
         listed = endpoint_named(f"list_{noun}s")(state=states, limit=LISTED, **filters)
@@ -240,7 +242,7 @@ class Session:
             exit_code=NOT_FOUND,
         )
 
-    def _sub_run(self, run_id: str, step: dict[str, Any], rest: str) -> tuple[str, str] | None:
+    def _sub_run(self, run_id: str, step: StepJson, rest: str) -> tuple[str, str] | None:
         """Return the run of a step, or that of its item, and the path that remains within it."""
         if step["run"]:
             return step["run"], rest
@@ -259,8 +261,8 @@ class Session:
 
 
 def only_of(
-    client: Client, noun: str, found: list[dict[str, Any]], ended: bool | None, what: str
-) -> dict[str, Any] | None:
+    client: Client, noun: str, found: list[Work], ended: bool | None, what: str
+) -> Work | None:
     """Return the only job or run that was found, if any. List several, and raise Failure."""
     if len(found) < 2:
         return found[0] if found else None
@@ -277,7 +279,7 @@ def only_of(
     )
 
 
-def _backlog_advice(jobs: list[dict[str, Any]]) -> str:
+def _backlog_advice(jobs: Sequence[Mapping[str, Any]]) -> str:
     """Return a sentence for an app's calls, or for more jobs of one name than you would type."""
     from actors.core.python.app_name import APP  # only this rare error needs it
 

@@ -12,10 +12,10 @@ import shutil
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextvars import copy_context
 from types import TracebackType
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
@@ -30,7 +30,12 @@ from jobd.client.endpoints import Ops
 from jobd.client.lost_data import missing_history
 from jobd.client.operation import Operation, as_it_is, json_body
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import EventJson
+
+
 T = TypeVar("T")
+Body = TypeVar("Body", bound=Mapping[str, Any])
 TICK_S: Final = 1.0  # ages grow while nothing happens
 SETTLE_S: Final = 0.2  # what happens together is looked at once
 _JOBS: Final = "jobd:job:*"
@@ -79,11 +84,11 @@ class Screen:
 def watch(
     client: Client,
     form: str,
-    read: Operation[Any],
+    read: Operation[Body],
     *,
-    lines: Callable[[Any], list[str]],
+    lines: Callable[[Body], list[str]],
     subject: str | None = None,
-    over: Callable[[Any], bool] = lambda body: False,
+    over: Callable[[Body], bool] = lambda body: False,
     types: str = _JOBS,
     polls: bool = False,
 ) -> None:
@@ -129,13 +134,13 @@ def once_per_change(read: Callable[[], T]) -> Callable[[Any], T]:
 
 def changes(
     client: Client,
-    read: Operation[Any],
+    read: Operation[Body],
     *,
     subject: str | None = None,
-    heard: Callable[[dict[str, Any]], None] = lambda event: None,
+    heard: Callable[[EventJson], None] = lambda event: None,
     types: str = _JOBS,
     polls: bool = False,
-) -> Iterator[Any]:
+) -> Iterator[Body]:
     """Yield the result of a read: now, after each change, and the same object every TICK_S.
 
     `heard` is called with each event, in another thread. Raises ActorUnavailable when the nodes
@@ -160,7 +165,7 @@ def changes(
             happened.set()
 
     threading.Thread(target=copy_context().run, args=(listen,), daemon=True).start()
-    body = json_body(answer)
+    body: Body = json_body(answer)
     while True:
         yield body
         # No event announces the history's return.

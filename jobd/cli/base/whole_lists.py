@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 import click
 from click.core import ParameterSource
@@ -11,6 +11,11 @@ from actors.limits import LIST_ITEMS
 from jobd.cli.base.client import Client
 from jobd.client.operation import Operation
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import PageJson
+
+
+P = TypeVar("P", bound="PageJson[Any]")
 _PAGE: Final = LIST_ITEMS
 
 
@@ -21,7 +26,7 @@ def wants_every_item(form: str) -> bool:
     return form not in ("table", "wide") and not is_limited and not context.params.get("cursor")
 
 
-def read_list(client: Client, listed: Operation[Any], form: str, *, cursor: str = "cursor") -> Any:
+def read_list(client: Client, listed: Operation[P], form: str, *, cursor: str = "cursor") -> P:
     """Return a page, or one with all the items. `cursor` is the parameter for a later page."""
     if not wants_every_item(form):
         return client.call(listed)
@@ -29,6 +34,6 @@ def read_list(client: Client, listed: Operation[Any], form: str, *, cursor: str 
     whole = client.call(listed)
     while whole["next_cursor"]:
         page = client.call(listed.with_query(**{cursor: whole["next_cursor"]}))
-        whole["items"] += page.pop("items")
-        whole |= {key: value for key, value in page.items() if value or key == "next_cursor"}
+        news = {key: value for key, value in page.items() if value or key == "next_cursor"}
+        whole = cast(P, {**whole, **news, "items": whole["items"] + page["items"]})
     return whole

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -20,7 +20,11 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.cli.cluster.node_names import known_node_id, node_id
 from jobd.client.endpoints import Ops
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import ActorJson
+
+
+_COLUMNS: Final[tuple[Column[ActorJson], ...]] = (
     ("ADDRESS", lambda item: item["address"]),
     ("STATE", lambda item: item["state"]),
     ("MAILBOX", lambda item: str(item["mailbox"])),
@@ -29,11 +33,11 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("BUSY", lambda item: f"{item['handler_s']:.1f}s"),
     ("RESTARTS", lambda item: str(item["restarts"])),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[ActorJson], ...]] = (
     ("CLASS", lambda item: item["class"]),
     ("LAST ERROR", lambda item: item["last_error"] or ""),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[ActorJson]] = Layout(
     cells={"STATE": cells.state(), "RESTARTS": cells.text("restarts")},
     drop=("BUSY", "HANDLED", "RATE", "MAILBOX"),
     empty="No actors match.",
@@ -110,7 +114,7 @@ def get(session: Session, address: str, node: str | None, form: str) -> None:
     print_one(form, body, name=f"actor{body['address']}", screen=_screen)
 
 
-def _screen(body: dict[str, Any]) -> list[str]:
+def _screen(body: ActorJson) -> list[str]:
     where = f"on {body['node_name']} " if body["node_name"] else ""
     state, text = body["state"], f"{where}is {body['state']}"
     if body.get("stuck"):

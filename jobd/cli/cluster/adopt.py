@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -17,6 +17,10 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import RestoreJson
+
 
 _WAIT_S: Final = 90.0
 _LOOK_S: Final = 0.5
@@ -75,7 +79,7 @@ def release(session: Session) -> None:
     say_outcome("the cluster is not on hold any more")
 
 
-def _restore(session: Session) -> Any:
+def _restore(session: Session) -> RestoreJson | None:
     """Return the state of the restore. Release 0.4.0 has none, and compares nothing."""
     return session.client.call(Ops.get_cluster()).get("restore")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from actors.errors import Forbidden, JobdError, NotFound
 from jobd.cli.base.client import Client
@@ -12,7 +12,11 @@ from jobd.cli.base.output import age, table_lines
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import AttentionItemJson
+
+
+_COLUMNS: Final[tuple[Column[AttentionItemJson], ...]] = (
     ("NEEDS ATTENTION", lambda item: f"{item['kind']}/{item['name']}"),
     ("PROBLEM", lambda item: problem_text(item)),
     ("SINCE", lambda item: age(item["since"])),
@@ -24,7 +28,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
 class Attention(NamedTuple):
     """The first problems, the number of all, and remarks about those that are missing."""
 
-    items: Sequence[dict[str, Any]] = ()
+    items: Sequence[AttentionItemJson] = ()
     total: int = 0
     remarks: Sequence[str] = ()
     is_known: bool = False
@@ -56,13 +60,13 @@ def attention_lines(client: Client) -> list[str]:
     return [*lines, ""] if lines else []
 
 
-def problem_text(item: dict[str, Any]) -> str:
+def problem_text(item: AttentionItemJson) -> str:
     """Return an item's problem in a few words."""
     count = f" ({item['failures']} failures)" if item["failures"] > 1 else ""
     return f"{item['problem']}{count}"
 
 
-def work_of(item: dict[str, Any]) -> str:
+def work_of(item: AttentionItemJson) -> str:
     """Return the job or run that shows an item's problem, as `kind/ID`, or ""."""
     if item["work"]:
         return str(item["work"])

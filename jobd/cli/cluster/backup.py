@@ -14,7 +14,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -45,6 +45,7 @@ from jobd.discovery.choice import named_data
 from jobd.system.platforms import require_linux
 
 if TYPE_CHECKING:
+    from jobd.client.json_views import StagedBackupJson
     from jobd.node.backup.backup_files import Manifest, Origin, Progress
 
 
@@ -227,7 +228,7 @@ def _of_running(client: Client, directory: Path, without_files: bool) -> Path:
 
     download = PartialDownload(directory, without_files=without_files)
     listing = download.interrupted()
-    if listing is not None and client.find(Ops.get_backup(listing.id)):
+    if listing is not None and client.find(Ops.get_backup(listing.id)) is not None:
         note(f"resuming the download of the backup of {moment(listing.origin['made_ms'])}")
     else:
         staged = client.call(Ops.stage_backup(without_files=without_files or None))
@@ -278,7 +279,7 @@ def _copy(staged: Path, directory: Path, without_files: bool) -> Path:
     return dest
 
 
-def _own(answer: dict[str, Any]) -> Path | None:
+def _own(answer: StagedBackupJson) -> Path | None:
     """Return the path of a staged backup on this machine, or None if it must be downloaded.
 
     The path is removed later, so it must be in its place in the data directory of a running node.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -41,7 +41,17 @@ from jobd.client.flow import all_items
 from jobd.client.operation import Operation
 from jobd.client.short_ids import id_with_end
 
-_MEMBERS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        AttentionItemJson,
+        ClientKeyJson,
+        ClusterJson,
+        JoinTokenJson,
+        MemberJson,
+    )
+
+
+_MEMBERS: Final[tuple[Column[MemberJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("NAME", lambda item: item["name"]),
     ("ROLE", lambda item: item["role"]),
@@ -52,28 +62,28 @@ _MEMBERS: Final[tuple[Column, ...]] = (
     ("LAG", lambda item: str(item["lag"])),
     ("ADDRESS", lambda item: item["address"]),
 )
-_MEMBERS_LAYOUT: Final = Layout(
+_MEMBERS_LAYOUT: Final[Layout[MemberJson]] = Layout(
     cells={"ID": cells.short_id(), "STATE": lambda item: state_label(_state(item))},
     hide=("EXECUTED",),
     drop=("ID", "LAG", "HEARD", "ADDRESS"),
 )
-_KEYS: Final[tuple[Column, ...]] = (
+_KEYS: Final[tuple[Column[ClientKeyJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("CREATED", lambda item: item["created_at"]),
     ("KEY", lambda item: item["key"]),
 )
-_KEYS_LAYOUT: Final = Layout(
+_KEYS_LAYOUT: Final[Layout[ClientKeyJson]] = Layout(
     cells={"CREATED": cells.relative("created_at")},
     drop=("CREATED",),
     empty="There are no client keys.",
     create="jobctl cluster key put NAME KEY",
 )
-_TOKENS: Final[tuple[Column, ...]] = (
+_TOKENS: Final[tuple[Column[JoinTokenJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("CREATED", lambda item: item["created_at"]),
     ("EXPIRES", lambda item: item["expires_at"]),
 )
-_TOKENS_LAYOUT: Final = Layout(
+_TOKENS_LAYOUT: Final[Layout[JoinTokenJson]] = Layout(
     cells={
         "ID": cells.short_id(),
         "EXPIRES": cells.relative("expires_at"),
@@ -211,7 +221,7 @@ def demote(session: Session, reference: str) -> None:
     click.get_current_context().invoke(remove, references=(reference,))
 
 
-def _lost_places(session: Session) -> list[dict[str, Any]]:
+def _lost_places(session: Session) -> list[AttentionItemJson]:
     """Return the items about the saved work that has lost its node."""
     try:
         items = session.client.call(Ops.list_attention())["items"]
@@ -337,12 +347,12 @@ def key_delete(session: Session, names: tuple[str, ...]) -> None:
         say_changed(f"client-key/{name}", "deleted")
 
 
-def _state(member: dict[str, Any]) -> str:
+def _state(member: MemberJson) -> str:
     """Return a member's state. Without a majority, a dead node is never recorded as lost."""
     return "silent" if member["state"] == "up" and not member["alive"] else str(member["state"])
 
 
-def _screen(body: dict[str, Any]) -> list[str]:
+def _screen(body: ClusterJson) -> list[str]:
     quorums = body["quorums"]
     if body["reachable"]:
         heading = summary("ok", "The cluster", "has a quorum")
@@ -360,7 +370,7 @@ def _screen(body: dict[str, Any]) -> list[str]:
     return sections(heading, warnings([body["warning"]]), members, facts(rows))
 
 
-def _lines(body: dict[str, Any]) -> list[str]:
+def _lines(body: ClusterJson) -> list[str]:
     """Return the cluster for a pipe: a few lines, then its members."""
     quorums, consensus = body["quorums"], body["consensus"]
     isolated_s = body["isolated_ms"] / 1000

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import socket
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -22,14 +23,14 @@ from jobd.system.platforms import require_linux
 _DIRECTORY: Final = "jobd-dev"
 _SOCKET: Final = "dev.sock"
 _ANSWER_S: Final = 60.0  # a restart waits for the node
-_NODES: Final[tuple[Column, ...]] = (
+_NODES: Final[tuple[Column[Mapping[str, Any]], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"]),
     ("PID", lambda item: str(item["pid"] or "")),
     ("URL", lambda item: item["url"]),
     ("CANNOT REACH", lambda item: ",".join(item["deaf_to"])),
 )
-_LAYOUT: Final = Layout(cells={"STATE": cells.state()}, drop=("PID",))
+_LAYOUT: Final[Layout[Mapping[str, Any]]] = Layout(cells={"STATE": cells.state()}, drop=("PID",))
 
 
 @click.group()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -33,13 +33,24 @@ from jobd.cli.cluster.node_names import node_id
 from jobd.cli.specs.working_directory import read_job_file
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        ForeignProcessJson,
+        GpuHolderJson,
+        GpuJson,
+        GpuPageJson,
+        GpuPauseJson,
+        PlanJson,
+    )
+
+
 _UNKNOWN_BYTES: Final = 2**29  # less isn't told: drivers take some for themselves
-_GPUS: Final[tuple[Column, ...]] = (
+_GPUS: Final[tuple[Column[GpuJson], ...]] = (
     *GPU_COLUMNS,
     ("JOBS", lambda item: ", ".join(_used(job) for job in item["jobs"])),
     ("OTHERS", lambda item: ", ".join(map(_used, _others(item)))),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[GpuJson], ...]] = (
     ("UUID", lambda item: item["uuid"]),
     ("MIG", lambda item: item["mig"]),
     ("COMPUTE", lambda item: item["compute"]),
@@ -197,7 +208,7 @@ def _gpu_node(session: Session, reference: str | None) -> str:
     return str(next(iter(names)))
 
 
-def _show_pause(form: str, shown: dict[str, Any]) -> None:
+def _show_pause(form: str, shown: GpuPauseJson) -> None:
     name = f"node/{shown['node_name']}"
     if form not in ("table", "wide"):
         print_one(form, shown, name=name)
@@ -213,13 +224,13 @@ def _show_pause(form: str, shown: dict[str, Any]) -> None:
             note("The node is cut off from the cluster, and starts no jobs until it is back.")
 
 
-def _remarks(body: dict[str, Any]) -> list[str]:
+def _remarks(body: GpuPageJson) -> list[str]:
     judged = [item for item in body["items"] if item.get("verdict")]
     verdicts = [f"{item['node_name']}, GPU {item['index']}: {item['verdict']}" for item in judged]
     return [*use_lines(body["items"]), *verdicts]
 
 
-def _outlook(plan: dict[str, Any]) -> list[str]:
+def _outlook(plan: PlanJson) -> list[str]:
     lines = ["it fits now" if plan["fits"] else "it doesn't fit now"]
     lines += [f"  {each['message']}" for each in plan["reasons"] if each["code"] == "queue"]
     for node in plan["nodes"]:
@@ -228,16 +239,16 @@ def _outlook(plan: dict[str, Any]) -> list[str]:
     return lines
 
 
-def _others(item: dict[str, Any]) -> list[dict[str, Any]]:
+def _others(item: GpuJson) -> list[ForeignProcessJson]:
     """Return the foreign programs; a node under WSL or in a container doesn't see which."""
-    known: list[dict[str, Any]] = item["foreign"]
+    known = item["foreign"]
     sizes = [each["memory_bytes"] for each in known]
-    unknown_bytes = 0 if None in sizes else item["foreign_bytes"] - sum(sizes)
+    unknown_bytes = 0 if None in sizes else item["foreign_bytes"] - sum(filter(None, sizes))
     if unknown_bytes < _UNKNOWN_BYTES:
         return known
-    return [*known, {"name": "unknown programs", "memory_bytes": unknown_bytes}]
+    return [*known, {"pid": 0, "name": "unknown programs", "memory_bytes": unknown_bytes}]
 
 
-def _used(user: dict[str, Any]) -> str:
+def _used(user: GpuHolderJson | ForeignProcessJson) -> str:
     size = user["memory_bytes"]
     return f"{display_name(user)} {gib(size)}" if size else display_name(user)

@@ -10,7 +10,7 @@ import inspect
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.text.sizes import gib
 from jobd.cli.base.failure import CONFLICT, Failure
@@ -18,6 +18,10 @@ from jobd.cli.base.output import print_lines
 from jobd.cli.base.session import Session
 from jobd.cli.cluster import cuda_allocation
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import GpuHolderJson, GpuJson, GpuUseJson
+
 
 _START_S: Final = 300  # includes the pull of the image
 _CHECK_S: Final = 20
@@ -59,10 +63,10 @@ class GpuTrial:
                 exit_code=1,
             )
 
-    def _cards(self) -> list[dict[str, Any]]:
+    def _cards(self) -> list[GpuJson]:
         return [card for card in self._call(Ops.list_gpus())["items"] if card["node"] == self._node]
 
-    def _idle_cards(self) -> list[dict[str, Any]]:
+    def _idle_cards(self) -> list[GpuJson]:
         if not (cards := self._cards()):
             raise _not_now("the node is down or has no GPU")
         for card in cards:
@@ -105,7 +109,9 @@ class GpuTrial:
         def log() -> str:
             if not self._call(Ops.get_job(job))["attempt"]:
                 return ""
-            return "".join(record["text"] for record in self._call(Ops.read_logs(job))["items"])
+            return "".join(
+                record.get("text") or "" for record in self._call(Ops.read_logs(job))["items"]
+            )
 
         def is_decided() -> bool:
             has_ended = bool(self._call(Ops.get_job(job))["finished_at"])
@@ -120,8 +126,8 @@ class GpuTrial:
                 self._report("", line)
         return is_allocated
 
-    def _measure(self, job: str, before: list[dict[str, Any]]) -> None:
-        def uses() -> list[dict[str, Any]]:
+    def _measure(self, job: str, before: list[GpuJson]) -> None:
+        def uses() -> list[GpuUseJson]:
             return [holder["use"] for holder in self._held(job) if holder["use"]]
 
         self._check_size("JobD sees the memory", lambda: _growth(before, self._cards()))
@@ -150,12 +156,12 @@ class GpuTrial:
         self._check("a pause evicts the job", has_passed=_soon(is_evicted))
         self._check_size("the memory comes back", returned_bytes)
 
-    def _resume(self, until: str) -> None:
+    def _resume(self, until: str | None) -> None:
         """End the test's own pause, but not a pause that has replaced it."""
         if all(card["paused_until"] == until for card in self._cards()):
             self._call(Ops.resume_gpus(self._node))
 
-    def _held(self, job: str) -> list[dict[str, Any]]:
+    def _held(self, job: str) -> list[GpuHolderJson]:
         return [holder for card in self._cards() for holder in card["jobs"] if holder["job"] == job]
 
     def _check_size(self, text: str, measure: Callable[[], int]) -> None:
@@ -170,7 +176,7 @@ class GpuTrial:
         print_lines([f"  {result:9}{text}"])
 
 
-def _growth(before: list[dict[str, Any]], after: list[dict[str, Any]]) -> int:
+def _growth(before: list[GpuJson], after: list[GpuJson]) -> int:
     """Return how much more memory is in use, on the GPUs that were measured both times."""
     old, new = (
         {card["uuid"]: card["used_bytes"] for card in cards if card["used_bytes"] is not None}

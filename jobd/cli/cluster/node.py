@@ -6,7 +6,7 @@ import json
 import sys
 import time
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -54,9 +54,13 @@ from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import NodeJson, NodeLogJson, NodeLogLineJson, NodeStatusJson
+
+
 _GIB: Final = 2**30
 _FOLLOW_S: Final = 1.0  # between two reads of a log that is followed
-_NODES: Final[tuple[Column, ...]] = (
+_NODES: Final[tuple[Column[NodeJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("NAME", lambda item: item["name"]),
     ("ROLE", lambda item: item["role"]),
@@ -68,7 +72,7 @@ _NODES: Final[tuple[Column, ...]] = (
     ("CONDITIONS", lambda item: ",".join(found["type"] for found in item["conditions"])),
     ("SINCE", lambda item: age(item["since"])),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[NodeJson], ...]] = (
     ("HEARD", lambda item: heard(item["heard_ms"])),
     ("EXECUTORS", lambda item: ",".join(item["executors"])),
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),
@@ -88,7 +92,7 @@ def status(session: Session, watching: bool, form: str) -> None:
     overview = once_per_change(lambda: read_overview(session.client))
     table = once_per_change(lambda: problem_lines(session.client))
 
-    def lines(body: dict[str, Any]) -> list[str]:
+    def lines(body: NodeStatusJson) -> list[str]:
         if is_screen(form):
             return status_screen(body, overview(body))
         return [*table(body), *field_lines(form, body if watching else body | {"hold": ""})]
@@ -193,7 +197,7 @@ def logs(
         lines = _next_messages(session, log.with_query(after=after, limit=limits.NODE_LOG_LINES))
 
 
-def _next_messages(session: Session, log: Operation[Any]) -> Any:
+def _next_messages(session: Session, log: Operation[NodeLogJson]) -> list[NodeLogLineJson]:
     """Return the messages of a log after a pause. If the node is away, wait until it is back."""
     is_told = False
     while True:
@@ -290,19 +294,19 @@ def drain(
     _show(shown, form)
 
 
-def _note_staying_work(shown: dict[str, Any]) -> None:
+def _note_staying_work(shown: NodeJson) -> None:
     if warning := shown.get("warning"):
         note(as_sentence(capitalized(warning)))
 
 
-def _show(shown: dict[str, Any], form: str) -> None:
+def _show(shown: NodeJson, form: str) -> None:
     if form == "table":
         say_outcome(f"node/{shown['name']} {_stands(shown)}")
     else:
         print_one(form, shown, name=f"node/{shown['name']}")
 
 
-def _stands(item: dict[str, Any]) -> str:
+def _stands(item: NodeJson) -> str:
     if item["drain"] is not None:
         mode, until, running = (item["drain"][key] for key in ("mode", "deadline", "running"))
         until = f" until {until}" if until else ""
@@ -310,7 +314,7 @@ def _stands(item: dict[str, Any]) -> str:
     return "is cordoned" if item["cordoned"] else "accepts jobs"
 
 
-def _memory(item: dict[str, Any]) -> str:
+def _memory(item: NodeJson) -> str:
     return f"{item['memory_bytes_free'] / _GIB:.1f}/{item['memory_bytes_total'] / _GIB:.1f} GiB"
 
 

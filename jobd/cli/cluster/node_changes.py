@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
@@ -24,6 +24,11 @@ from jobd.cli.cluster.retention import confirm_folder_age
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import BegunChangeJson, NodeChangeJson, NodeMachineJson
+
+
+T = TypeVar("T")
 _LOOK_S: Final = 0.3
 _RECONNECT_S: Final = 15
 _CATCH_UP_S: Final = 60
@@ -161,11 +166,11 @@ class _Node:
         self._to_see = f"`jobctl node config {reference}` shows the outcome."
         self._said = ""
 
-    def machine(self) -> Any:
+    def machine(self) -> NodeMachineJson:
         """Return its release, its remote settings and its last change."""
         return self._client.call(Ops.get_node_machine(self.id))
 
-    def change(self, kind: str, begin: Operation[Any], form: str) -> None:
+    def change(self, kind: str, begin: Operation[BegunChangeJson], form: str) -> None:
         """Make a change and report its outcome. Raises Failure unless it succeeds."""
         try:
             begun = self.when_reachable(lambda: self._client.call(begin))["change"]
@@ -179,10 +184,10 @@ class _Node:
             say_outcome(
                 f"node/{machine['name']} already runs {_release(machine)}; nothing was changed"
             )
-        elif machine["last_change"]["state"] != "done":
+        elif (last := machine["last_change"]) and last["state"] != "done":
             waits = machine["waits_for"] and f"It is still waiting for {machine['waits_for']}. "
             raise Failure(
-                f"node/{machine['name']}: the {_standing(machine['last_change'])}",
+                f"node/{machine['name']}: the {_standing(last)}",
                 remedy=f"The node has kept its settings, and runs {_release(machine)}. {waits}"
                 f"`jobctl node logs {self._name}` shows its log.",
                 exit_code=failure.CHANGE_FAILED,
@@ -196,7 +201,7 @@ class _Node:
                 "them, run `jobctl invite --node`, and paste its line there."
             )
 
-    def when_reachable(self, request: Callable[[], Any]) -> Any:
+    def when_reachable(self, request: Callable[[], T]) -> T:
         """Send a request, and repeat it briefly while the node can't be reached.
 
         After its voter's upgrade, a worker reconnects, and may then restart from a snapshot.
@@ -227,7 +232,7 @@ class _Node:
         nodes = self._client.call(Ops.list_nodes())["items"]
         return {node["id"]: node["executed"] for node in nodes}
 
-    def _outcome(self, change: dict[str, Any]) -> Any:
+    def _outcome(self, change: NodeChangeJson) -> NodeMachineJson:
         """Print each step of a change, and return the machine once the change has ended."""
         while True:
             machine = self._when_back()
@@ -245,7 +250,7 @@ class _Node:
             self._say(last["step"] or last["state"])
             time.sleep(_LOOK_S)
 
-    def _when_ready(self, machine: Any) -> Any:
+    def _when_ready(self, machine: NodeMachineJson) -> NodeMachineJson:
         """Wait for a node after its rollback. It may have to restart again, from a snapshot."""
         deadline = time.monotonic() + limits.NODE_CHANGE_AWAY_S
         while machine["waits_for"] and time.monotonic() < deadline:
@@ -255,7 +260,7 @@ class _Node:
                 machine["waits_for"] = now["waits_for"]
         return machine
 
-    def _when_back(self) -> Any:
+    def _when_back(self) -> NodeMachineJson:
         """Return the machine. Both that node and the contacted node may be restarting."""
         deadline = time.monotonic() + limits.NODE_CHANGE_AWAY_S
         while (machine := self._unless_away()) is None:
@@ -270,7 +275,7 @@ class _Node:
             time.sleep(_LOOK_S)
         return machine
 
-    def _unless_away(self) -> Any:
+    def _unless_away(self) -> NodeMachineJson | None:
         try:
             return self._client.call(Ops.get_node_machine(self.id))
         except JobdError as error:
@@ -284,20 +289,20 @@ class _Node:
         self._said = step
 
 
-def _release(machine: dict[str, Any]) -> str:
+def _release(machine: NodeMachineJson) -> str:
     digest = f" ({machine['digest'][:12]})" if machine["digest"] else ""
     extras = f" with {', '.join(machine['extras'])}" if machine["extras"] else ""
     return f"JobD {machine['version']}{digest}{extras}"
 
 
-def _standing(change: dict[str, Any]) -> str:
+def _standing(change: NodeChangeJson) -> str:
     states = {"done": "succeeded", "failed": "failed", "rolled_back": "was rolled back"}
     detail = change["step"] if change["state"] in _UNDER_WAY else change["reason"]
     kind = _KINDS.get(change["kind"], change["kind"])
     return f"{kind} {states.get(change['state'], 'is in progress')}{detail and ': '}{detail}"
 
 
-def _lines(form: str, machine: dict[str, Any]) -> list[str]:
+def _lines(form: str, machine: NodeMachineJson) -> list[str]:
     last = machine["last_change"]
     settings = [f"{key}={value}" for key, value in sorted(machine["settings"].items())] or ["none"]
     standing, *output = (_standing(last) if last else "none").split("\n")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -19,15 +19,19 @@ from jobd.cli.base.session import Session, pass_session
 from jobd.cli.cluster.node_names import node_id
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import DiskItemJson, DiskJson, DiskReportJson
+
+
 _ADVISED: Final = 3  # of the largest items
-_DISKS: Final[tuple[Column, ...]] = (
+_DISKS: Final[tuple[Column[DiskJson], ...]] = (
     ("DISK", lambda disk: disk["name"]),
     ("SIZE", lambda disk: size_text(disk["total_bytes"])),
     ("FREE", lambda disk: size_text(disk["free_bytes"])),
     ("CLEANS BELOW", lambda disk: size_text(disk["low_bytes"])),
     ("STOPS BELOW", lambda disk: size_text(disk["floor_bytes"])),
 )
-_ITEMS: Final[tuple[Column, ...]] = (
+_ITEMS: Final[tuple[Column[DiskItemJson], ...]] = (
     ("KIND", lambda item: item["kind"]),
     ("NAME", lambda item: item["name"]),
     ("JOB", lambda item: item.get("job_name") or ""),
@@ -36,7 +40,7 @@ _ITEMS: Final[tuple[Column, ...]] = (
     ("IN USE BY", lambda item: item["in_use_by"]),
     ("DELETE WITH", lambda item: _deleted_with(item)),
 )
-_ITEMS_LAYOUT: Final = Layout(
+_ITEMS_LAYOUT: Final[Layout[DiskItemJson]] = Layout(
     cells={"USED": cells.relative("used_at")},
     drop=("USED", "IN USE BY", "JOB"),
     shorten=("JOB", "IN USE BY"),
@@ -115,7 +119,7 @@ def prune(session: Session, /, reference: str, form: str, **asked: Any) -> None:
     sys.exit(1 if report["problems"] else 0)
 
 
-def _print(form: str, reference: str, report: dict[str, Any], lines: list[str]) -> None:
+def _print(form: str, reference: str, report: DiskReportJson, lines: list[str]) -> None:
     if form in ("table", "wide"):
         more = [f"and {report['omitted']} smaller items"] if report["omitted"] else []
         print_lines([*lines, *more])
@@ -128,7 +132,7 @@ def _print(form: str, reference: str, report: dict[str, Any], lines: list[str]) 
         note(f"jobctl: {problem}")
 
 
-def _deleted_with(item: dict[str, Any]) -> str:
+def _deleted_with(item: DiskItemJson) -> str:
     if item["in_use_by"]:
         return ""
     if item["spare"]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.core.text.sizes import size_text
 from jobd.cli.base.drawing import cells
@@ -12,7 +12,11 @@ from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import count, relative, state_label, when, words
 from jobd.cli.base.output import age
 
-NODES: Final = Layout(
+if TYPE_CHECKING:
+    from jobd.client.json_views import NodeJson
+
+
+NODES: Final[Layout[NodeJson]] = Layout(
     cells={"ID": cells.short_id(), "STATE": lambda node: state_label(node_state(node))},
     titles={"CPU": "FREE CPU", "MEMORY": "FREE MEMORY"},
     drop=("ID", "CPU", "VERSION", "ROLE", "MEMORY", "SINCE"),
@@ -20,7 +24,7 @@ NODES: Final = Layout(
 )
 
 
-def node_state(item: dict[str, Any]) -> str:
+def node_state(item: NodeJson) -> str:
     """Return how a node stands: its session's state, and whether it takes work."""
     if item["state"] != "up" or not item["cordoned"]:
         return str(item["state"])
@@ -29,7 +33,7 @@ def node_state(item: dict[str, Any]) -> str:
     return "draining" if item["drain"]["running"] else "drained"
 
 
-def node_screen(node: dict[str, Any]) -> list[str]:
+def node_screen(node: NodeJson) -> list[str]:
     """Return a node's state, its problems and its resources."""
     cpu = f"{node['cpu_milli_free'] / 1000:g} of {node['cpu_milli_total'] / 1000:g}"
     memory = f"{size_text(node['memory_bytes_free'])} of {size_text(node['memory_bytes_total'])}"
@@ -56,14 +60,14 @@ def node_screen(node: dict[str, Any]) -> list[str]:
     )
 
 
-def _standing(node: dict[str, Any]) -> str:
+def _standing(node: NodeJson) -> str:
     state = node_state(node)
     if state == "left":
         return f"left {relative(node['since'])}"
-    if state == "draining":
-        deadline = node["drain"]["deadline"]
+    if state == "draining" and (drain := node["drain"]):
+        deadline = drain["deadline"]
         until = f" until {when(deadline)}" if deadline else ""
-        return f"is draining{until}, and still runs {count(node['drain']['running'], 'job')}"
+        return f"is draining{until}, and still runs {count(drain['running'], 'job')}"
     if state in ("cordoned", "drained"):
         return f"is {state}, and takes no new jobs"
     return f"has been {state} for {age(node['since'])}"

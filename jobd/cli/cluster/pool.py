@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -22,13 +22,24 @@ from jobd.cli.base.output import (
     print_lines,
     print_one,
     table_lines,
+    without,
 )
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.base.watch import watch, watch_option
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
-_POOLS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        PoolDetailJson,
+        PoolJson,
+        PoolLargestJson,
+        PoolPageJson,
+        PoolWaitJson,
+    )
+
+
+_POOLS: Final[tuple[Column[PoolJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("KIND", lambda item: item["kind"]),
     ("HOLDER", lambda item: item["holder_name"]),
@@ -38,20 +49,22 @@ _POOLS: Final[tuple[Column, ...]] = (
     ("WAITING", lambda item: str(item["waiting"]) if item["kind"] else ""),
     ("QUEUED", lambda item: str(item["queued"])),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[PoolJson], ...]] = (
     ("AHEAD", lambda item: str(item["ahead"] or "")),
     ("LARGEST", lambda item: _largest(item["largest"])),
     ("VERSION", lambda item: item["version"]),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[PoolJson]] = Layout(
     cells={"STATE": lambda item: _state_label(item)}, drop=("KIND", "HOLDER", "SLOTS")
 )
-_WAITS: Final[tuple[Column, ...]] = (
+_WAITS: Final[tuple[Column[PoolWaitJson], ...]] = (
     ("JOB", lambda item: item["job"]),
     ("TASK", lambda item: str(item["task"])),
     ("WAITING FOR", lambda item: item["message"]),
 )
-_WAITS_LAYOUT: Final = Layout(cells={"JOB": cells.short_id("job")}, shorten=("WAITING FOR",))
+_WAITS_LAYOUT: Final[Layout[PoolWaitJson]] = Layout(
+    cells={"JOB": cells.short_id("job")}, shorten=("WAITING FOR",)
+)
 
 
 @click.group(cls=KindGroup)
@@ -86,16 +99,16 @@ def show(session: Session, name: str, *, form: str) -> None:
     if is_screen(form) or form not in ("table", "wide"):
         print_one(form, body, name=f"pool/{name}", screen=_screen)
         return
-    waits, problem = body.pop("waits"), body["problem"]
-    body |= {
-        "holder": body.pop("holder_name"),
+    waits, problem = body["waits"], body["problem"]
+    fields = without(body, "waits", "holder_name") | {
+        "holder": body["holder_name"],
         "largest": _largest(body["largest"]),
         "problem": problem and problem["message"],
     }
-    print_lines([*field_lines(form, body), *(["", *table_lines(_WAITS, waits)] if waits else [])])
+    print_lines([*field_lines(form, fields), *(["", *table_lines(_WAITS, waits)] if waits else [])])
 
 
-def _screen(item: dict[str, Any]) -> list[str]:
+def _screen(item: PoolDetailJson) -> list[str]:
     heading = summary("ready", item["name"], "is ready")
     if problem := item["problem"]:
         heading = summary("problem", item["name"], f"has a problem: {problem['message']}")
@@ -111,22 +124,22 @@ def _screen(item: dict[str, Any]) -> list[str]:
     return sections(heading, facts(rows), list_lines(_WAITS_LAYOUT, item["waits"], _WAITS))
 
 
-def _state_label(item: dict[str, Any]) -> str:
+def _state_label(item: PoolJson) -> str:
     problem = item["problem"]
     return mark("problem", words(problem["code"])) if problem else state_label("ready")
 
 
-def _slots(item: dict[str, Any]) -> str:
+def _slots(item: PoolJson) -> str:
     return f"{item['running'] + item['waiting']}/{item['slots']}" if item["kind"] else ""
 
 
-def _largest(most: dict[str, Any]) -> str:
+def _largest(most: PoolLargestJson) -> str:
     memory = most["memory_bytes"]
     amounts = {"cpu": most["cpu"], "GiB": memory and memory / 2**30, "gpu": most["gpu"]}
     return ", ".join(f"{amount:g} {unit}" for unit, amount in amounts.items() if amount is not None)
 
 
-def _remarks(body: dict[str, Any]) -> list[str]:
+def _remarks(body: PoolPageJson) -> list[str]:
     lines = [] if body["items"] else ["no node has a pool in execution.pools of its configuration"]
     for item in body["items"]:
         if item["problem"]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -15,6 +15,10 @@ from jobd.cli.base.output import is_attended, note, output_option, print_lines, 
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import DoomedResultsJson, RetentionJson
+
 
 _SHOWN: Final = 20
 _DEFAULTS_S: Final = {
@@ -80,7 +84,7 @@ def _confirm(session: Session, ages: dict[str, str]) -> None:
         click.confirm("Change the retention?", abort=True, err=True)
 
 
-def _doomed_lines(doomed: dict[str, Any]) -> list[str]:
+def _doomed_lines(doomed: DoomedResultsJson) -> list[str]:
     lines = []
     for result in doomed["items"][:_SHOWN]:
         size = f" ({size_text(result['size_bytes'])})" if result["size_bytes"] else ""
@@ -90,13 +94,14 @@ def _doomed_lines(doomed: dict[str, Any]) -> list[str]:
     return lines
 
 
-def _explain(changes: dict[str, str], body: dict[str, Any]) -> None:
+def _explain(changes: dict[str, str], body: RetentionJson) -> None:
     """Say what each new age means for the results of costly work."""
+    ages_ms = _ages_ms(body)
     for name, default_s in _DEFAULTS_S.items():
         if name not in changes:
             continue
         given = f"--{name} {changes[name]}"
-        if body[f"{name}_ms"] == default_s * 1000:
+        if ages_ms[name] == default_s * 1000:
             note(
                 f"jobctl: {given} is the default, under which costly results stay longer while "
                 "there is room; any other age deletes new results on time"
@@ -110,11 +115,19 @@ def _explain(changes: dict[str, str], body: dict[str, Any]) -> None:
             note(f"jobctl: with {given}, even costly results are deleted on time")
 
 
-def _lines(body: dict[str, Any]) -> list[str]:
+def _ages_ms(body: RetentionJson) -> dict[str, int]:
+    return {
+        "finished": body["finished_ms"],
+        "logs": body["logs_ms"],
+        "artifacts": body["artifacts_ms"],
+    }
+
+
+def _lines(body: RetentionJson) -> list[str]:
     # The parser of specs comes with this, and no other `cluster` command needs it.
     from actors.core.spec.quantity import duration_text
 
-    rows = {name: duration_text(body[f"{name}_ms"]) for name in _DEFAULTS_S}
+    rows = {name: duration_text(ms) for name, ms in _ages_ms(body).items()}
     rows["budget"] = f"{size_text(body['budget_bytes'])}, {size_text(body['used_bytes'])} in use"
     if is_screen():
         return facts(as_facts(rows))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.core.text.amounts import count
 from actors.core.text.sizes import size_text
@@ -11,13 +11,17 @@ from jobd.cli.base.output import note
 from jobd.cli.base.session import Session
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import MovedWorkspaceJson, SoleCopiesJson, SoleCopyJson
+
+
 _LOOK_S: Final = 1.0
 _STALLED_S: Final = 45.0  # a voter retries a copy every 30 s
 _SHOWN: Final = 20
 _SILENT: Final = "the node doesn't respond; waiting for it, but you can also repeat this later"
 
 
-def await_transfers(session: Session, node: str) -> Any:
+def await_transfers(session: Session, node: str) -> SoleCopiesJson:
     """Return a node's sole copies once no transfer makes progress."""
     read = Ops.get_sole_copies(node)
     found, progress, since_s, told = session.client.call(read), None, 0.0, ""
@@ -36,7 +40,7 @@ def await_transfers(session: Session, node: str) -> Any:
         found = session.client.persist(read)
 
 
-def note_sole_copies(name: str, found: Any) -> bool:
+def note_sole_copies(name: str, found: SoleCopiesJson) -> bool:
     """List the data that only a node has, and return whether there is any."""
     if not found["data"]:
         return False
@@ -52,7 +56,7 @@ def note_sole_copies(name: str, found: Any) -> bool:
     return True
 
 
-def note_moved(found: Any) -> None:
+def note_moved(found: SoleCopiesJson) -> None:
     """Name the node to which an evacuation has moved each workspace."""
     for each in found["moved"]:
         note(f"moved {_described(each)} to node {each['node']}")
@@ -63,7 +67,7 @@ def note_moved(found: Any) -> None:
             )
 
 
-def note_stranded(name: str, found: Any) -> None:
+def note_stranded(name: str, found: SoleCopiesJson) -> None:
     """Print the command that moves each job that only a node can run, if another node fits it."""
     stranded = found["stranded"]
     if lines := [f"  jobctl job update {job} --node {to}" for job, to in stranded.items() if to]:
@@ -72,10 +76,10 @@ def note_stranded(name: str, found: Any) -> None:
         note(f"No other node fits {count(unfit, 'job')} of node {name}.")
 
 
-def _step(item: dict[str, Any]) -> str:
+def _step(item: SoleCopyJson) -> str:
     return f"{'moving' if item.get('moves') else 'copying'} {_described(item)}"
 
 
-def _described(item: dict[str, Any]) -> str:
+def _described(item: SoleCopyJson | MovedWorkspaceJson) -> str:
     size = f" ({size_text(item['size_bytes'])})" if item["size_bytes"] else ""
     return f"{item['description']}{size}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from actors.core.text.placement_advice import NO_FAILOVER, NODE_REMOVED, has_placement_advice
@@ -19,7 +19,7 @@ from jobd.cli.base.drawing.words import bold, count, joined, mark, relative, sho
 from jobd.cli.base.gpu_text import model_of
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.output import age
-from jobd.cli.base.screen_reads import if_available
+from jobd.cli.base.screen_reads import available_items, if_available
 from jobd.cli.cluster.attention import (
     Attention,
     attention_lines,
@@ -30,10 +30,19 @@ from jobd.cli.cluster.attention import (
 from jobd.cli.cluster.node_screen import node_state
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        AttentionItemJson,
+        GpuJson,
+        NodeJson,
+        NodeStatusJson,
+        UpcomingFireJson,
+    )
+
+
 _NAMED_NODES: Final = 5
 _FAULTY: Final = ("cordoned", "lost")  # states of a GPU
 _UNFINISHED: Final = ("running", "pending", "waiting", "scheduled")
-_Item = dict[str, Any]
 _WITH_COMMANDS: Final = ("trigger", "definition", "token")
 
 
@@ -43,9 +52,9 @@ class Overview(NamedTuple):
     host: str
     attention: Attention
     user: str
-    nodes: list[_Item]
-    gpus: list[_Item]
-    upcoming: list[_Item]
+    nodes: list[NodeJson]
+    gpus: list[GpuJson]
+    upcoming: list[UpcomingFireJson]
     in_pools: int = 0  # the jobs that count as running, but still wait in a pool
 
 
@@ -54,10 +63,10 @@ def read_overview(client: Client) -> Overview:
     return Overview(
         host=urlsplit(client.url).hostname or "",
         attention=read_attention(client),
-        user=if_available(client, Ops.get_session()).get("name", ""),
-        nodes=if_available(client, Ops.list_nodes()).get("items", []),
+        user=session["name"] if (session := if_available(client, Ops.get_session())) else "",
+        nodes=available_items(client, Ops.list_nodes()),
         gpus=_read_gpus(client),
-        upcoming=if_available(client, Ops.list_upcoming(limit=1)).get("items", []),
+        upcoming=available_items(client, Ops.list_upcoming(limit=1)),
         in_pools=_waiting_in_pools(client),
     )
 
@@ -67,18 +76,18 @@ def problem_lines(client: Client) -> list[str]:
     return [*_gpu_problems(_read_gpus(client)), *attention_lines(client)]
 
 
-def _read_gpus(client: Client) -> list[_Item]:
-    return list(if_available(client, Ops.list_gpus()).get("items", ()))
+def _read_gpus(client: Client) -> list[GpuJson]:
+    return available_items(client, Ops.list_gpus())
 
 
 def _waiting_in_pools(client: Client) -> int:
-    if not any(pool["waiting"] for pool in if_available(client, Ops.list_pools()).get("items", ())):
+    if not any(pool["waiting"] for pool in available_items(client, Ops.list_pools())):
         return 0
-    newest = if_available(client, Ops.list_jobs(state="running", limit=LIST_ITEMS))
-    return sum(bool(job["pool_wait"]) for job in newest.get("items", ()))
+    newest = available_items(client, Ops.list_jobs(state="running", limit=LIST_ITEMS))
+    return sum(bool(job["pool_wait"]) for job in newest)
 
 
-def status_screen(status: _Item, overview: Overview) -> list[str]:
+def status_screen(status: NodeStatusJson, overview: Overview) -> list[str]:
     """Return the screen."""
     user = overview.user and f"signed in as {overview.user}"
     counts = Counter({state: status["jobs"].get(state, 0) for state in _UNFINISHED})
@@ -105,7 +114,7 @@ def status_screen(status: _Item, overview: Overview) -> list[str]:
     )
 
 
-def _own_problems(status: _Item, attention: Attention) -> list[str]:
+def _own_problems(status: NodeStatusJson, attention: Attention) -> list[str]:
     problems = []
     listed = {(item["name"], item["problem"]) for item in attention.items}
     if (cause := status.get("read_only")) and (status["name"], "read only") not in listed:
@@ -116,13 +125,13 @@ def _own_problems(status: _Item, attention: Attention) -> list[str]:
     return [*problems, *(notice.line for notice in status_notices(status))]
 
 
-def _gpu_problems(gpus: list[_Item]) -> Iterator[str]:
+def _gpu_problems(gpus: list[GpuJson]) -> Iterator[str]:
     for gpu in gpus:
         if gpu["state"] in _FAULTY:
             yield f"GPU {gpu['index']} of {gpu['node_name']} is {gpu['state']}: {gpu['reason']}"
 
 
-def status_notices(status: _Item) -> Iterator[Notice]:
+def status_notices(status: NodeStatusJson) -> Iterator[Notice]:
     """Yield the warnings in a node's status. An older node lacks these fields."""
     if others := status.get("zone_data_of_others"):
         said = ", ".join(f"{data} at {name}" for name, data in others.items())
@@ -153,20 +162,20 @@ def _attention(attention: Attention) -> list[str]:
     return [heading, *rows, *prose([*whole, *attention.remarks])]
 
 
-def _has_steps(item: _Item) -> bool:
+def _has_steps(item: AttentionItemJson) -> bool:
     """Commands for a trigger's records or an upgrade, and lists of work, don't fit in a row."""
     has_commands = item["kind"] in _WITH_COMMANDS and "`jobctl " in item["detail"]
     return bool(has_commands or item["problem"] in (NO_FAILOVER, NODE_REMOVED, "outdated"))
 
 
-def _subject(item: _Item) -> str:
+def _subject(item: AttentionItemJson) -> str:
     symbol = mark("failed" if item.get("level", "error") == "error" else "warning")
     if work_of(item):  # `jobctl get` finds work by its bare name
         return f"  {symbol} {item['name']}"
     return f"  {symbol} {item['kind']}/{item['name']}"
 
 
-def _why(item: _Item) -> str:
+def _why(item: AttentionItemJson) -> str:
     detail = "" if _has_steps(item) else " ".join(item["detail"].split())
     return joined(problem_text(item), detail, by=": ")
 
@@ -184,7 +193,7 @@ def _next_step(attention: Attention) -> list[str]:
     return steps
 
 
-def _nodes(nodes: list[_Item]) -> list[str]:
+def _nodes(nodes: list[NodeJson]) -> list[str]:
     names_by_state: dict[str, list[str]] = {}
     for node in nodes:
         names_by_state.setdefault(node_state(node), []).append(node["name"])
@@ -200,7 +209,7 @@ def _nodes_in(state: str, names: list[str]) -> str:
     return f"{', '.join(names[:-1])} and {names[-1]} are {state}"
 
 
-def _gpu(gpu: _Item) -> str:
+def _gpu(gpu: GpuJson) -> str:
     notes = [display_name(job) for job in gpu["jobs"]]
     if gpu["state"] in _FAULTY:  # the screen begins with the reason
         notes.append(gpu["state"])
@@ -208,6 +217,6 @@ def _gpu(gpu: _Item) -> str:
         notes.append(gpu["reason"] or gpu["state"])
     if not notes:
         notes.append("no jobs")
-    if gpu.get("used_bytes"):
-        notes.append(f"{gib(gpu['used_bytes'])} of {gib(gpu['memory_bytes'])} used")
+    if used_bytes := gpu.get("used_bytes"):
+        notes.append(f"{gib(used_bytes)} of {gib(gpu['memory_bytes'])} used")
     return f"{model_of(gpu)} on {gpu['node_name']}: {', '.join(notes)}"

@@ -14,7 +14,7 @@ import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 import click
 
@@ -22,7 +22,7 @@ from actors.limits import LIST_ITEMS
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.display import coloured, is_screen
-from jobd.cli.base.drawing.layout import Cell, Column, Layout
+from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.lists import list_lines
 from jobd.cli.base.drawing.words import bold, dim
 from jobd.cli.base.gpu_text import GPU_COLUMNS, GPU_LAYOUT, use_lines
@@ -35,6 +35,16 @@ from jobd.cli.base.watch import Screen, changes
 from jobd.cli.cluster.node_screen import NODES, node_state
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        EventJson,
+        GpuJson,
+        JobJson,
+        NodeJson,
+        NodeStatusJson,
+    )
+
+
 WINDOW_S: Final = 60.0  # that rates are of
 FAILURES: Final = 5
 FRAME: Final = 11  # lines of the page that show no job
@@ -42,7 +52,8 @@ BAR: Final = 24
 ID: Final = 26  # the width of this column in a pipe, even without a job
 _QUEUED: Final = ("pending", "waiting", "scheduled")
 _RATES: Final = ("submitted", "completed", "failed")
-_JOBS: Final = Layout(
+T = TypeVar("T")
+_JOBS: Final[Layout[JobJson]] = Layout(
     cells={"ID": cells.short_id(), "STATUS": cause_text},
     drop=("ATTEMPT", "TASKS"),
     shorten=("RUNNING", "FAILED", "STATUS"),
@@ -53,11 +64,12 @@ _JOBS: Final = Layout(
 class _Page(NamedTuple):
     """What is shown, as the API gave it."""
 
-    status: dict[str, Any]
-    nodes: list[dict[str, Any]]
-    gpus: list[dict[str, Any]]
-    running: list[dict[str, Any]]
-    failed: list[dict[str, Any]]
+    status: NodeStatusJson
+    nodes: list[NodeJson]
+    gpus: list[GpuJson]
+    running: list[JobJson]
+    task_states: dict[str, dict[str, int]]  # of the running fan-outs, by their ids
+    failed: list[JobJson]
     seen_s: float
     in_pools: int = 0  # the jobs that wait in a pool
 
@@ -69,7 +81,7 @@ class _Rates:
         self._began = time.monotonic()
         self._heard: deque[tuple[float, str]] = deque()
 
-    def hear(self, event: dict[str, Any]) -> None:
+    def hear(self, event: EventJson) -> None:
         """Count an event; called by the thread that listens."""
         self._heard.append((time.monotonic(), event["type"].rpartition(":")[2]))
 
@@ -113,7 +125,7 @@ def _live(client: Client, screen: Screen) -> None:
         screen.draw(_draw(page, rates.now(), max(rows, 1), titles.of))
 
 
-def _look(client: Client, status: dict[str, Any]) -> _Page:
+def _look(client: Client, status: NodeStatusJson) -> _Page:
     running = client.persist(Ops.list_jobs(state="running", limit=50))["items"]
     in_pools = 0
     if any(job.get("pool_wait") for job in running):  # those jobs are newer than the started ones
@@ -121,15 +133,19 @@ def _look(client: Client, status: dict[str, Any]) -> _Page:
         running = [job for job in handed if not job["pool_wait"]]
         in_pools = len(handed) - len(running)
     failed = client.persist(Ops.list_jobs(state="failed", limit=FAILURES))["items"]
-    for job in running:
-        if job["tasks"] > 1:
-            job["task_states"] = client.persist(Ops.get_job(job["id"])).get("task_states")
+    task_states = {
+        job["id"]: client.persist(Ops.get_job(job["id"]))["task_states"]
+        for job in running
+        if job["tasks"] > 1
+    }
     nodes = client.persist(Ops.list_nodes())["items"]
     gpus = client.persist(Ops.list_gpus())["items"]
-    return _Page(status, nodes, gpus, running, failed, time.monotonic(), in_pools)
+    return _Page(status, nodes, gpus, running, task_states, failed, time.monotonic(), in_pools)
 
 
-def _draw(page: _Page, rates: dict[str, float], rows: int, title: Cell) -> list[str]:
+def _draw(
+    page: _Page, rates: dict[str, float], rows: int, title: Callable[[JobJson], str]
+) -> list[str]:
     up = [node for node in page.nodes if node["state"] == "up"]
     slots = _slots(sum(node["slots_total"] for node in up), sum(node["slots_free"] for node in up))
     counts = Counter(page.status["jobs"]) + Counter(waiting=page.in_pools)
@@ -139,7 +155,7 @@ def _draw(page: _Page, rates: dict[str, float], rows: int, title: Cell) -> list[
         lines.append("rate    " + "   ".join(f"{rates[kind]:.1f}/s {kind}" for kind in rates))
     if len(page.nodes) > 1:
         lines += ["", *_nodes(page.nodes)]
-    lines += [*_gpus(page.gpus), "", *_running(page.running[:rows], title)]
+    lines += [*_gpus(page.gpus), "", *_running(page.running[:rows], page.task_states, title)]
     if len(page.running) > rows:
         lines.append(dim(f"and {len(page.running) - rows} more"))
     if page.failed:
@@ -167,8 +183,8 @@ def _slots(total: int, free: int) -> str:
     return f"{coloured('━' * full, 'cyan')}{dim('━' * (BAR - full))}  {busy} of {total} in use"
 
 
-def _nodes(nodes: list[dict[str, Any]]) -> list[str]:
-    columns: list[Column] = [
+def _nodes(nodes: list[NodeJson]) -> list[str]:
+    columns: list[Column[NodeJson]] = [
         ("NODE", cells.text("name")),
         ("STATE", node_state),
         ("ROLE", cells.text("role")),
@@ -178,32 +194,33 @@ def _nodes(nodes: list[dict[str, Any]]) -> list[str]:
     return _table(columns, nodes, Layout(cells=NODES.cells, drop=("ROLE", "HEARD", "SLOTS")))
 
 
-def _gpus(gpus: list[dict[str, Any]]) -> list[str]:
+def _gpus(gpus: list[GpuJson]) -> list[str]:
     if not gpus:
         return []
     return ["", *item_lines("table", GPU_COLUMNS, gpus, GPU_LAYOUT), *use_lines(gpus)]
 
 
-def _running(jobs: list[dict[str, Any]], title: Cell) -> list[str]:
-    columns: list[Column] = [
+def _running(
+    jobs: list[JobJson], task_states: dict[str, dict[str, int]], title: Callable[[JobJson], str]
+) -> list[str]:
+    columns: list[Column[JobJson]] = [
         ("RUNNING", lambda job: coloured(title(job), "cyan")),
         ("FOR", lambda job: age(job["started_at"])),
         ("ATTEMPT", cells.text("attempt")),  # a fan-out's tasks have each their own
-        ("TASKS", _finished_tasks),
+        ("TASKS", lambda job: _finished_tasks(job, task_states.get(job["id"], {}))),
         ("ID", cells.text("id")),
         ("STATUS", beyond_state),
     ]
     return _table(columns, jobs, _JOBS)
 
 
-def _finished_tasks(job: dict[str, Any]) -> str:
-    states = job.get("task_states") or {}
+def _finished_tasks(job: JobJson, states: dict[str, int]) -> str:
     over = sum(count for state, count in states.items() if state not in ("running", *_QUEUED))
     return f"{over} of {job['tasks']}" if job["tasks"] > 1 else ""
 
 
-def _failed(jobs: list[dict[str, Any]], title: Cell) -> list[str]:
-    columns: list[Column] = [
+def _failed(jobs: list[JobJson], title: Callable[[JobJson], str]) -> list[str]:
+    columns: list[Column[JobJson]] = [
         ("FAILED", lambda job: coloured(title(job), "red")),
         ("AGO", lambda job: age(job["finished_at"])),
         ("ID", cells.text("id")),
@@ -212,12 +229,14 @@ def _failed(jobs: list[dict[str, Any]], title: Cell) -> list[str]:
     return _table(columns, jobs, _JOBS)
 
 
-def _table(columns: list[Column], items: list[dict[str, Any]], layout: Layout) -> list[str]:
+def _table(columns: list[Column[T]], items: list[T], layout: Layout[T]) -> list[str]:
     """Unlike other tables, these leave an empty cell blank in a pipe."""
     if is_screen():
         return list_lines(layout, items, columns)
     titles = [title.ljust(ID) if title == "ID" else title for title, _ in columns]
-    return aligned([titles, *([one_line(cell(item)) for _, cell in columns] for item in items)])
+    return aligned(
+        [titles, *([one_line(cell(item) or "") for _, cell in columns] for item in items)]
+    )
 
 
 def _span(seconds: float) -> str:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal, NotRequired, TypeVar, cast
 
 from actors.core.python.app_name import APP
 from actors.errors import NotFound
@@ -33,33 +33,56 @@ from jobd.cli.jobs.several_logs import print_logs
 from jobd.cli.jobs.starting import stay_with_job
 from jobd.client.endpoints import Ops
 
-_Item = dict[str, Any]
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        AppJson,
+        AppStatusJson,
+        FunctionStatusJson,
+        JobJson,
+        RetriedFunctionJson,
+        ScheduleJson,
+        ServerJson,
+        VersionJson,
+    )
+
+    class AppWithStatus(AppJson):
+        """An app and, unless it has just been deleted, its status."""
+
+        status: NotRequired[AppStatusJson]
+
+    class _Call(JobJson):
+        function: str
+        which: str
 
 
-def with_status(session: Session, app: _Item) -> _Item:
+T = TypeVar("T", bound=Mapping[str, Any])
+
+
+def with_status(session: Session, app: AppJson) -> AppWithStatus:
     """Add the calls, classes and schedules to an app."""
+    completed = cast("AppWithStatus", app.copy())
     with suppress(NotFound):  # it has just been deleted
-        return app | {"status": session.client.call(Ops.get_app_status(app["name"]))}
-    return app
+        completed["status"] = session.client.call(Ops.get_app_status(app["name"]))
+    return completed
 
 
-def _functions(app: _Item) -> list[_Item]:
+def _functions(app: AppWithStatus) -> list[FunctionStatusJson]:
     return app["status"]["functions"] if "status" in app else []
 
 
-def _health(app: _Item) -> str:
+def _health(app: AppWithStatus) -> str:
     """Say which functions need attention, even if the app's latest call has succeeded."""
     failing = ", ".join(each["name"] for each in _functions(app) if each["failed"])
-    check = (app.get("deploy") or {}).get("job")
-    is_of_check = check and (app["health"] or {}).get("work") == f"job/{check}"
+    deploy, health = app.get("deploy"), app["health"]
+    is_of_check = deploy and deploy["job"] and health and health["work"] == f"job/{deploy['job']}"
     own = f"failed calls of {failing}" if failing else "" if is_of_check else health_text(app)
-    if (app["health"] or {}).get("state") == "stuck":
-        stuck = f"stuck: {app['health']['problem']}"
+    if health and health["state"] == "stuck":
+        stuck = f"stuck: {health['problem']}"
         own = f"{own}; {stuck}" if failing else stuck
     return "; ".join(filter(None, (app["warning"], _deploy(app), own)))
 
 
-def _deploy(app: _Item) -> str:
+def _deploy(app: AppJson) -> str:
     if not (deploy := app.get("deploy")) or deploy["state"] in ("storing", "done"):
         return ""
     words = {"checking": "is being checked", "waiting": "waits for a node to check it"}
@@ -67,31 +90,31 @@ def _deploy(app: _Item) -> str:
     return f"version {deploy['version']['version']} {words[deploy['state']]}"
 
 
-def _total(field: str) -> Column:
-    def text(app: _Item) -> str:
+def _total(field: Literal["waiting", "failed"]) -> Column[AppWithStatus]:
+    def text(app: AppWithStatus) -> str:
         return str(sum(each[field] for each in _functions(app))) if "status" in app else ""
 
     return field.upper(), text
 
 
-def _version(item: _Item) -> str:
-    restores = f" (copy of {item['restores']})" if item.get("restores") else ""
+def _version(item: AppJson | VersionJson) -> str:
+    restores = f" (copy of {original})" if (original := item.get("restores")) else ""
     undone = " (rolled back)" if item.get("rolled_back") else ""
     unchecked = "" if item["checked"] else " (deployed unchecked)"
     return f"{item['version']}{restores}{unchecked}{undone}"
 
 
-def _commit(version: _Item) -> str:
+def _commit(version: VersionJson) -> str:
     return (version["commit"] or "")[:12] + (" with edits" if version["has_edits"] else "")
 
 
-def _call_state(call: _Item) -> str:
+def _call_state(call: JobJson) -> str:
     if call["finished_at"] and call["detail"]:
         return " ".join(call["detail"].split())
     return str(call["sentence"])
 
 
-def _why_pending(explained: _Item) -> str:
+def _why_pending(explained: dict[str, Any]) -> str:
     """Return the main reasons. A lack of room is replaced by its cause, such as a game."""
     messages = []
     for reason in explained["reasons"][:2]:
@@ -100,15 +123,21 @@ def _why_pending(explained: _Item) -> str:
     return "; ".join(messages)
 
 
-def _passing_obstacles(nodes: list[_Item]) -> list[str]:
+def _passing_obstacles(nodes: list[dict[str, Any]]) -> list[str]:
     suitable = [node for node in nodes if not any(why["permanent"] for why in node["reasons"])]
     return [f"{node['name']}: {why['message']}" for node in suitable for why in node["reasons"]]
 
 
-_NAME: Final[Column] = ("NAME", lambda item: item["name"])
-_DEPLOYED: Final[Column] = ("DEPLOYED", lambda item: age(item["deployed_at"]))
-_STATE: Final[Column] = ("STATE", lambda item: item["state"])
-COLUMNS: Final[tuple[Column, ...]] = (
+_NAME: Final[Column[AppJson | FunctionStatusJson | ScheduleJson | ServerJson]] = (
+    "NAME",
+    lambda item: item["name"],
+)
+_DEPLOYED: Final[Column[AppJson | VersionJson]] = (
+    "DEPLOYED",
+    lambda item: age(item["deployed_at"]),
+)
+_STATE: Final[Column[ScheduleJson | ServerJson]] = ("STATE", lambda item: item["state"])
+COLUMNS: Final[tuple[Column[AppWithStatus], ...]] = (
     _NAME,
     ("VERSION", _version),
     ("FUNCTIONS", lambda item: str(len(item["functions"]))),
@@ -118,30 +147,30 @@ COLUMNS: Final[tuple[Column, ...]] = (
     ("HEALTH", _health),
 )
 # It also serves the tables of a single app.
-LAYOUT: Final = Layout(
+LAYOUT: Final[Layout[Mapping[str, Any]]] = Layout(
     cells={"DEPLOYED": cells.relative("deployed_at"), "ID": cells.short_id()},
     drop=("FUNCTIONS", "DEPLOYED", "WAITING", "SINCE"),
     shorten=("VERSION", "HEALTH", "STATE", "LAST REASON"),
     empty="There are no apps.",
     create="jobctl app deploy MODULE:NAME",
 )
-_FUNCTIONS: Final[tuple[Column, ...]] = (
+_FUNCTIONS: Final[tuple[Column[FunctionStatusJson], ...]] = (
     ("FUNCTION", _NAME[1]),
     *(number_column(field.upper(), field) for field in ("waiting", "running", "failed")),
 )
-_CALLS: Final[tuple[Column, ...]] = (
+_CALLS: Final[tuple[Column[_Call], ...]] = (
     ("FUNCTION", lambda call: call["function"]),
     ("CALL", lambda call: call["which"]),
     ("ID", lambda call: call["id"]),
     ("SINCE", lambda call: age(call["since"])),
     ("STATE", _call_state),
 )
-_WORKERS: Final[tuple[Column, ...]] = (
+_WORKERS: Final[tuple[Column[FunctionStatusJson], ...]] = (
     ("FUNCTION", _NAME[1]),
     number_column("WORKER STARTS", "worker_starts"),
     ("LAST REASON", lambda function: function["worker_reason"]),
 )
-_SCHEDULES: Final[tuple[Column, ...]] = (
+_SCHEDULES: Final[tuple[Column[ScheduleJson], ...]] = (
     ("SCHEDULE", _NAME[1]),
     _STATE,
     ("NEXT", lambda item: item["next_at"] and time_until(item["next_at"])),
@@ -155,24 +184,30 @@ def show(session: Session, name: str, *, form: str) -> None:
     if form not in ("table", "wide") or "status" not in app:
         print_one(form, app, name=f"app/{name}")
         return
-    status, deploy = app["status"], app["deploy"] or {}
-    facts = {"name": name, "version": _version(app), "health": _health(app)}
-    if deploy.get("problem") or _deploy(app):
+    status, deploy = app["status"], app["deploy"]
+    facts: dict[str, Any] = {"name": name, "version": _version(app), "health": _health(app)}
+    if deploy and (deploy["problem"] or _deploy(app)):
         facts |= {"problem": deploy["problem"], "check": deploy["job"]}
     if runs_on := app.get("runs_on"):
         facts["place"] = runs_on["text"]
     print_lines(_heading(facts) if is_screen(form) else field_lines("table", facts))
-    calls = [
-        each[field] | {"function": each["name"], "which": field.replace("_", " ")}
+    calls: list[_Call] = [
+        {**job, "function": each["name"], "which": which}
         for each in status["functions"]
-        for field in ("first_waiting", "last_failed")
-        if each[field]
+        for which, job in (
+            ("first waiting", each["first_waiting"]),
+            ("last failed", each["last_failed"]),
+        )
+        if job
     ]
     for call in (each for each in calls if each["state"] == "pending"):
         with suppress(NotFound):
             explained = session.client.call(Ops.explain_job(call["id"]))
             call["sentence"] = _why_pending(explained) or call["sentence"]
-    by: Column = ("BY", lambda item: status["deployers"].get(item["principal"], item["principal"]))
+    by: Column[VersionJson] = (
+        "BY",
+        lambda item: status["deployers"].get(item["principal"], item["principal"]),
+    )
     _print_table(form, _FUNCTIONS, status["functions"])
     _print_table(form, _CALLS, calls)
     _print_table(
@@ -188,7 +223,7 @@ def show(session: Session, name: str, *, form: str) -> None:
         )
 
 
-def _heading(facts: _Item) -> list[str]:
+def _heading(facts: dict[str, Any]) -> list[str]:
     state = "failed" if facts.get("problem") else "running"
     check = facts.get("check") and f"`jobctl logs {short(facts['check'])}` shows its check."
     causes = [
@@ -201,7 +236,7 @@ def _heading(facts: _Item) -> list[str]:
     return [*first, *prose(f"  {cause}" for cause in causes if cause)]
 
 
-def _print_table(form: str, columns: Sequence[Column], items: list[_Item]) -> None:
+def _print_table(form: str, columns: Sequence[Column[T]], items: list[T]) -> None:
     if items:
         print_lines(["", *item_lines(form, columns, items, LAYOUT)])
 
@@ -257,7 +292,7 @@ def retry(session: Session, name: str, *, wait: bool, follow: bool) -> None:
         raise SystemExit(next(filter(None, codes), 0))
 
 
-def _retried(function: _Item) -> str:
+def _retried(function: RetriedFunctionJson) -> str:
     line = f"{function['name']}: {_calls(function['calls'])}"
     children = [f"{_calls(n)} of {name}" for name, n in function["repeated_children"].items()]
     repeats = f", which will also repeat {', '.join(children)}" if children else ""

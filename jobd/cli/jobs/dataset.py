@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -22,14 +22,18 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
 from jobd.files.sizes import files_text, some_of
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import DatasetJson
+
+
+_COLUMNS: Final[tuple[Column[DatasetJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("FILES", lambda item: f"{item['files']:,}"),
     ("SIZE", lambda item: size_text(item["size_bytes"])),
     ("NODES", lambda item: ",".join(item["nodes"]) or "(lost)"),
     ("UPDATED", lambda item: age(item["updated_at"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[DatasetJson]] = Layout(
     cells={"UPDATED": cells.relative("updated_at")},
     drop=("FILES", "UPDATED"),
     shorten=("NODES",),

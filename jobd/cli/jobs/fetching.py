@@ -28,6 +28,7 @@ from jobd.notices import collecting_facts
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
+    from jobd.client.json_views import JobDetailJson, JobJson
     from jobd.files.downloads.merge import Before
     from jobd.files.outcomes import Downloaded
 
@@ -37,10 +38,10 @@ class Fetched(NamedTuple):
 
     done: Downloaded
     step: Advice | None
-    job: dict[str, Any] | None
+    job: JobDetailJson | None
 
 
-def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) -> Arrival | None:
+def get_artifacts(client: Client, job: JobJson, before: Before | None) -> Arrival | None:
     """Download the paths of `--get` and the changes to relative volumes from a finished job."""
     if before is None or not _may_have_artifacts(job):
         return None
@@ -69,7 +70,7 @@ def get_artifacts(client: Client, job: dict[str, Any], before: Before | None) ->
     return Arrival(joined(arrived, *sentences, by=" "), unmatched, step, job=detail)
 
 
-def _may_have_artifacts(job: dict[str, Any]) -> bool:
+def _may_have_artifacts(job: JobJson) -> bool:
     if job.get("reason") == "cached":
         return True
     # A process also ends with this reason if it has changed a dataset, which a container can't.

@@ -11,7 +11,7 @@ import sys
 import time
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
-from typing import Any, BinaryIO, Final
+from typing import TYPE_CHECKING, Any, BinaryIO, Final, TypeVar
 
 from jobd.api.base.log_cursor import data_of
 from jobd.cli.base import failure
@@ -28,6 +28,18 @@ from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        BroadcastDetailJson,
+        JobDetailJson,
+        JobJson,
+        LogLineJson,
+        LogPageJson,
+        RunDetailJson,
+    )
+
+
+Work = TypeVar("Work", bound="JobDetailJson | RunDetailJson | BroadcastDetailJson")
 WAIT_S: Final = 30  # of one long poll; the node's limit is above
 ENDED: Final = frozenset(("succeeded", "failed", "cancelled", "expired"))
 _line_is_open: Final[dict[bool, bool]] = {}  # by whether the stream is stdout
@@ -41,9 +53,9 @@ def follow_log(
     task: int | None = None,
     since: str | None = None,
     tail: int = 0,
-    on_running: Callable[[dict[str, Any]], None] | None = None,
+    on_running: Callable[[JobDetailJson], None] | None = None,
     on_notice: Callable[[str], None],
-) -> dict[str, Any]:
+) -> JobJson:
     """Copy a job's log until the job is over; return the job as it ended.
 
     `attempt` is the first one to tell, 0 the last there is; `tail` how many of the lines that it
@@ -69,7 +81,7 @@ def follow_log(
                     continue
                 line.close()
                 if event == "end":
-                    ended: dict[str, Any] = data
+                    ended: JobJson = data
                     return ended
                 copy.event(event, data)
                 after = place or after
@@ -78,16 +90,14 @@ def follow_log(
                     break
 
 
-def written_pages(
-    client: Client, job_id: str, tasks: range, **query: Any
-) -> Iterator[dict[str, Any]]:
+def written_pages(client: Client, job_id: str, tasks: range, **query: Any) -> Iterator[LogPageJson]:
     """Yield the pages of some tasks' logs so far. `query` is that of `read_log`."""
     from jobd.client.log_reader import read_log  # `jobctl run` doesn't need it
 
     return client.items(read_log(job_id, tasks, lambda page: [page], **query))
 
 
-def warn_about_job(job: dict[str, Any], shown_codes: Container[str] = ()) -> None:
+def warn_about_job(job: JobJson, shown_codes: Container[str] = ()) -> None:
     """Print a job's notices, except for those that its log has shown."""
     for notice in shown_notices(job):
         if notice.code not in shown_codes:
@@ -99,7 +109,7 @@ def note_expired(job_id: str) -> None:
     warn(expired_log(shown_id(job_id), "`jobctl cluster retention --logs AGE`"))
 
 
-def write_record(record: dict[str, Any]) -> None:
+def write_record(record: LogLineJson) -> None:
     """Write a record of the API to where the job wrote it."""
     stdout = record["stream"] == "stdout"
     data = data_of(record)
@@ -135,8 +145,8 @@ def wait_for(
     *,
     until: str = "terminal",
     deadline: float | None = None,
-    on_running: Callable[[dict[str, Any]], None] | None = None,
-) -> dict[str, Any]:
+    on_running: Callable[[JobDetailJson], None] | None = None,
+) -> JobDetailJson:
     """Return the job once it has ended, or runs. Raises Failure at the deadline (monotonic).
 
     Meanwhile a terminal is told how it stands.
@@ -150,17 +160,17 @@ def wait_for(
 
 def poll(
     client: Client,
-    read: Operation[Any],
+    read: Operation[Work],
     states: Container[str],
     deadline: float | None,
     *,
     what: str,
     remedy: str,
-) -> dict[str, Any]:
+) -> Work:
     """Return work once it has one of these states. Raises Failure at the deadline (monotonic)."""
     while True:
         left = WAIT_S if deadline is None else max(0.0, min(WAIT_S, deadline - time.monotonic()))
-        body: dict[str, Any] = client.call(read.waiting(left))
+        body = client.call(read.waiting(left))
         if body["state"] in states:
             return body
         if deadline is not None and time.monotonic() >= deadline:

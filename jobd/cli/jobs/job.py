@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -27,6 +27,7 @@ from jobd.cli.base.output import (
     output_option,
     print_lines,
     print_one,
+    without,
 )
 from jobd.cli.base.progress import why_lines
 from jobd.cli.base.remarks import say_cancelled, say_changed
@@ -61,15 +62,20 @@ from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson
 
-def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
+
+def _for_people(session: Session, job: JobDetailJson, home: str | None) -> dict[str, Any]:
     """Return a job with the names of its nodes instead of their ids, and with its output."""
+    nodes_by_field = {"node": job["node"], "home": home}
     names: dict[str, Any] = {
-        field: session.node_name(job[field]) for field in ("node", "home") if job.get(field)
+        field: session.node_name(node) for field, node in nodes_by_field.items() if node
     }
     names |= {"checkpoints": [], "has_saved": ""}
     if workspace := job.get("spec", {}).get("workspace"):
-        node = if_available(session.client, Ops.get_workspace(workspace["id"])).get("node")
+        found = if_available(session.client, Ops.get_workspace(workspace["id"]))
+        node = found["node"] if found else None
         names["workspace"] = workspace["id"] + (f" on {session.node_name(node)}" if node else "")
     elif has_checkpoint(job):
         nodes = (session.node_name(checkpoint["node"]) for checkpoint in job["checkpoints"])
@@ -103,8 +109,7 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
         "deleted",
     )
     apart += ("output_kept", "output_deleted")
-    shown = {key: each for key, each in job.items() if key not in apart}
-    shown |= names | kept_rows(job)
+    shown = without(job, *apart) | names | kept_rows(job)
     spec = job.get("spec") or {}
     if spec.get("backend", {}).get("module") == REMOTE_MODULE:  # its values are packed
         readable = {key: each for key, each in spec.items() if key not in ("backend", "input")}
@@ -112,7 +117,7 @@ def _for_people(session: Session, job: dict[str, Any]) -> dict[str, Any]:
     return shown | {"output": shown_output(session.client, job)}
 
 
-def _image_rows(session: Session, job: dict[str, Any]) -> dict[str, str]:
+def _image_rows(session: Session, job: JobDetailJson) -> dict[str, str]:
     """Return the digest and the age of a container's image, with its warning."""
     image = job.get("image")
     if job["type"] == "container" and job["state"] == "running":
@@ -167,8 +172,8 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
     and timeouts.
     """
 
-    def lines(body: dict[str, Any]) -> list[str]:
-        texts = _for_people(session, body)
+    def lines(body: JobDetailJson, home: str | None = None) -> list[str]:
+        texts = _for_people(session, body, home)
         return job_screen(session, body, texts) if is_screen(form) else field_lines(form, texts)
 
     if watching:
@@ -182,10 +187,11 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
         )
         return
     body = session.client.call(Ops.get_job(job_id))
+    home = None
     if form == "wide" and body["state"] not in ENDED:
-        body["home"] = session.client.call(Ops.explain_job(job_id))["home"]
+        home = session.client.call(Ops.explain_job(job_id))["home"]
     if form in ("table", "wide"):
-        print_lines(lines(body))
+        print_lines(lines(body, home))
         if not is_screen(form):
             warn_about_job(body)
         note_left_files(session.client, body)
@@ -195,7 +201,7 @@ def show(session: Session, job_id: str, *, watching: bool, form: str) -> None:
 
 def wait(
     session: Session, job_id: str, deadline: float | None, *, until: str
-) -> tuple[dict[str, Any], int]:
+) -> tuple[JobDetailJson, int]:
     """Wait for a job to finish and exit with its exit code.
 
     If you give several jobs, the command waits for all of them. It exits with the code of the first
@@ -217,8 +223,9 @@ def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:
     listed and nothing is cancelled.
     """
     for reference, body in _cancel_each(session, jobs, reason):
-        job_id, outcome = body["id"], body["state"]
-        before = session.listed.get(job_id, {}).get("state")
+        job_id, outcome = body["id"], str(body["state"])
+        listed = session.listed.get(job_id)
+        before = listed["state"] if listed else None
         if outcome in ENDED and (outcome != "cancelled" or before == outcome):
             outcome = f"had already finished ({outcome})"
         elif body.get("cancelled_locally"):
@@ -229,12 +236,12 @@ def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:
         elif body["cancel_requested"] and outcome == "running":
             outcome = "is stopping"
         say_cancelled(f"job/{shown_id(job_id)}", outcome)
-        mention_starter(session.client, session.listed.get(job_id), reference)
+        mention_starter(session.client, listed, reference)
 
 
 def _cancel_each(
     session: Session, jobs: list[Target], reason: str
-) -> Iterator[tuple[str, dict[str, Any]]]:
+) -> Iterator[tuple[str, JobDetailJson]]:
     """Yield each response. Jobs that wait for a quorum come last, so they delay no local stop."""
     postponed = []
     for job_id, reference in [(each.name, each.typed or each.name) for each in jobs]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import click
 
@@ -25,6 +25,9 @@ from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
 from jobd.client.script_project import is_script, script_headers
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import BatchItemJson, PlaceJson
 
 
 @click.command()
@@ -72,7 +75,7 @@ def batch(
         stay_with_all(session, reply["items"], follow=follow)
 
 
-def stay_with_all(session: Session, jobs: list[dict[str, Any]], *, follow: bool) -> NoReturn:
+def stay_with_all(session: Session, jobs: list[BatchItemJson], *, follow: bool) -> NoReturn:
     """Wait for new jobs, and exit with the code of the first that doesn't succeed."""
     codes = [stay_with_job(session.client, job["id"], follow=follow) for job in jobs]
     raise SystemExit(next(filter(None, codes), 0))
@@ -86,7 +89,7 @@ def submit_sweep(
     form: str,
     *,
     headers: dict[str, str],
-) -> list[dict[str, Any]]:
+) -> list[BatchItemJson]:
     """Send a spec's files once, and return a new job for each combination. Raises Failure."""
     from jobd.cli.specs.sweep import check_placeholders, expand, read_grid
 
@@ -109,7 +112,7 @@ def submit_sweep(
     return list(items)
 
 
-def _report(form: str, items: list[dict[str, Any]], places: list[str], *more: Column) -> None:
+def _report(form: str, items: list[BatchItemJson], places: list[str], *more: Column[Any]) -> None:
     """Print the accepted jobs. Raises Failure if any job was refused."""
     made = [item for item in items if "problem" not in item]
     print_items(
@@ -121,14 +124,14 @@ def _report(form: str, items: list[dict[str, Any]], places: list[str], *more: Co
     )
     if made:
         say_done(f"Submitted {count(len(made), 'job')}.")
-    refused = [item["problem"] for item in items if "problem" in item]
-    printed: list[dict[str, Any]] = []
+    refused = [problem for item in items if (problem := item.get("problem"))]
+    printed: list[PlaceJson] = []
     for place, item in zip(places, items, strict=True):
         warnings = [warning for warning in item.get("warnings", ()) if warning not in printed]
         note_warnings(place, warnings)
         printed += warnings
-        if "problem" in item:
-            note(f"{place}: {item['problem']['detail']}")
+        if problem := item.get("problem"):
+            note(f"{place}: {problem['detail']}")
     if refused:
         raise Failure(
             f"{len(refused)} of {len(items)} jobs were not accepted",

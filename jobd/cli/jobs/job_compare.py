@@ -6,7 +6,7 @@ import sys
 from functools import partial
 from operator import itemgetter
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final, Literal
 
 import click
 
@@ -38,6 +38,10 @@ from jobd.client.job_names import jobs_named, sweep_filter
 from jobd.client.lost_data import incomplete_comparison
 from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import some_of
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import ComparedJobJson, ComparisonJson
+
 
 _IDS_IN_URL: Final = 200
 _OFFERED: Final = 10  # jobs in a hint
@@ -111,7 +115,7 @@ def _offer_other_runs(client: Client, name: str, job_id: str) -> None:
         note(f"jobctl: this is the newest job; to compare the last {len(shown)}, run `{line}`")
 
 
-def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:
+def _name_changed_files(client: Client, rows: list[ComparedJobJson]) -> None:
     """Replace the digests in the column `files` with the paths that differ from the oldest job."""
     from jobd.client.job_download import read_listing_chunk
     from jobd.files.downloads.sent_sets import Sent, Tree
@@ -138,10 +142,10 @@ def _name_changed_files(client: Client, rows: list[dict[str, Any]]) -> None:
         )
 
 
-def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:
+def _columns(body: ComparisonJson, results: list[str]) -> list[Column[ComparedJobJson]]:
     rows = body["items"]
     parts = [part for part in ("task", "item") if any(row[part] is not None for row in rows)]
-    mark: Column = ("RANK", lambda row: row["mark"])
+    mark: Column[ComparedJobJson] = ("RANK", lambda row: row["mark"])
     return [
         ("ID", lambda row: row["id"]),
         *[number_column(part.upper(), part) for part in parts],
@@ -154,16 +158,16 @@ def _columns(body: dict[str, Any], results: list[str]) -> list[Column]:
     ]
 
 
-def _layout(body: dict[str, Any]) -> Layout:
-    def took(row: dict[str, Any]) -> str:
+def _layout(body: ComparisonJson) -> Layout[ComparedJobJson]:
+    def took(row: ComparedJobJson) -> str:
         return "" if row["duration_ms"] is None else span(row["duration_ms"] / 1000)
 
-    def label(row: dict[str, Any]) -> str:
+    def label(row: ComparedJobJson) -> str:
         return state_label(shown_state(row))
 
-    def parameter(name: str) -> Cell:
+    def parameter(name: str) -> Cell[ComparedJobJson]:
         _, text = _column("parameters", name)
-        return lambda row: json_text(text(row))
+        return lambda row: json_text(text(row) or "")
 
     # A layout knows a column by its title, which a result may share with a parameter.
     names = [name for name in body["parameters"] if name not in body["results"]]
@@ -179,14 +183,14 @@ def _layout(body: dict[str, Any]) -> Layout:
     )
 
 
-def _column(kind: str, name: str) -> Column:
-    def text(row: dict[str, Any]) -> str:
+def _column(kind: Literal["parameters", "results"], name: str) -> Column[ComparedJobJson]:
+    def text(row: ComparedJobJson) -> str:
         value = row[kind].get(name, "")
         return f"{value:.6g}" if isinstance(value, float) else str(value)
 
     return name, text
 
 
-def _duration(row: dict[str, Any]) -> str:
+def _duration(row: ComparedJobJson) -> str:
     ms = row["duration_ms"]
     return "" if ms is None else duration(ms / 1000)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -57,6 +57,10 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
 from jobd.client.script_project import is_script, script_headers
 from jobd.notices import report
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import AcceptedJson, JobJson, PlaceJson
+
 
 _RUN_EXAMPLES: Final = {
     "Run a command on any node.": "jobctl run -- uname -a",
@@ -233,9 +237,7 @@ def _project(
     return project_headers(Claim(project_of(Path(file).parent), adopts=request.adopts))
 
 
-def _submit(
-    session: Session, request: Request, spec: Any, headers: dict[str, str]
-) -> dict[str, Any]:
+def _submit(session: Session, request: Request, spec: Any, headers: dict[str, str]) -> AcceptedJson:
     """Without a spec file, the answers to the node's question are flags."""
     spec = refreshing(spec) if request.no_cache else spec
     try:
@@ -253,9 +255,7 @@ def _check_pool(client: Client, typed: TypedLine) -> None:
         check_pool(client, typed, spec)
 
 
-def _warnings_of(
-    made: dict[str, Any], request: Request, typed: TypedLine
-) -> Iterator[dict[str, Any]]:
+def _warnings_of(made: AcceptedJson, request: Request, typed: TypedLine) -> Iterator[PlaceJson]:
     """Yield the node's warnings. Without a spec file, their advice is about the command line."""
     for warning in made.get("warnings", ()):
         if request.file is None and typed.command and warning.get("code") == "line_in_cmd":
@@ -266,9 +266,7 @@ def _warnings_of(
             yield warning
 
 
-def _finish(
-    client: Client, request: Request, ended: dict[str, Any], stay: Stay, *, is_run: bool
-) -> int:
+def _finish(client: Client, request: Request, ended: JobJson, stay: Stay, *, is_run: bool) -> int:
     """Print a job's ending, and return its exit code. Raises the error of a success's download."""
     code = end_job(client, ended, stay)
     if code == 0 and stay.arrival and stay.arrival.error:
@@ -337,7 +335,7 @@ def _check_definition(noun: str, request: Request, *, is_run: bool) -> None:
         )
 
 
-def _see_end(client: Client, job_id: str, request: Request) -> tuple[dict[str, Any], Stay]:
+def _see_end(client: Client, job_id: str, request: Request) -> tuple[JobJson, Stay]:
     """Return the finished job, after waiting, following the log or attaching the terminal."""
     if request.streams and request.form != "table":
         note("jobctl: -o has no effect on the job's output; use it with --detach or --wait alone")
@@ -363,7 +361,7 @@ def _name_given(ctx: click.Context, name: str | None) -> str:
     return name
 
 
-def _report_made(client: Client, request: Request, made: dict[str, Any], typed: TypedLine) -> None:
+def _report_made(client: Client, request: Request, made: AcceptedJson, typed: TypedLine) -> None:
     """Print a definition that was saved, or a job with which jobctl doesn't stay."""
     from jobd.cli.jobs.advice.missing_program import tagged_image_notice
 
@@ -390,7 +388,8 @@ def _report_made(client: Client, request: Request, made: dict[str, Any], typed: 
 
 def _name_job_ahead(client: Client, job_id: str) -> None:
     """Say which run has the workspace, because that may be a server that never ends."""
-    for reason in if_available(client, Ops.explain_job(job_id)).get("reasons", ()):
+    why = if_available(client, Ops.explain_job(job_id)) or {}
+    for reason in why.get("reasons", ()):
         if reason["code"] == "workspace" and reason.get("holders"):
             note(f"jobctl: the job is {reason['message']}")
 

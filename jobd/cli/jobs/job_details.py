@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -35,31 +35,42 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.jobs.log_copy import LogCopy
 from jobd.cli.jobs.log_warnings import LogWarnings
 from jobd.client.endpoints import Ops
-from jobd.client.log_reader import Page, has_expired
+from jobd.client.log_reader import has_expired
 from jobd.client.operation import Operation, body_of
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        ArtifactJson,
+        AttemptJson,
+        CallJson,
+        JobDetailJson,
+        JobJson,
+        LogPageJson,
+    )
+
+
 _SHOWN_BYTES: Final = 4_000
-_OUTPUT_FILES: Final[tuple[Column, ...]] = (
+_OUTPUT_FILES: Final[tuple[Column[ArtifactJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("TASK", lambda item: str(item["task"])),
     ("BYTES", lambda item: str(item["size_bytes"])),
     ("DIGEST", lambda item: item["digest"]),
 )
-_OUTPUT_FILES_LAYOUT: Final = Layout(
+_OUTPUT_FILES_LAYOUT: Final[Layout[ArtifactJson]] = Layout(
     cells={"BYTES": cells.size()}, titles={"BYTES": "SIZE"}, drop=("DIGEST",)
 )
-_CALLS: Final[tuple[Column, ...]] = (
+_CALLS: Final[tuple[Column[CallJson], ...]] = (
     ("CALL", lambda item: str(item["number"])),
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"] or ""),
     ("JOB", lambda item: item["job"] or ""),
 )
-_CALLS_LAYOUT: Final = Layout(
+_CALLS_LAYOUT: Final[Layout[CallJson]] = Layout(
     cells={"STATE": cells.state(), "JOB": cells.short_id("job")},
     shorten=("NAME",),
     empty="The job has made no durable calls.",
 )
-_ATTEMPTS_LAYOUT: Final = Layout(
+_ATTEMPTS_LAYOUT: Final[Layout[AttemptJson]] = Layout(
     cells={
         "OUTCOME": cells.state("outcome"),
         "REASON": lambda attempt: _attempt_reason(attempt),
@@ -117,7 +128,7 @@ def logs(
 
 
 def print_pages(
-    job: dict[str, Any], pages: Iterable[Page], *, attempt: int | None, is_tail: bool
+    job: JobJson, pages: Iterable[LogPageJson], *, attempt: int | None, is_tail: bool
 ) -> set[str]:
     """Print the pages of a job's logs. Return the codes of the warnings that they have shown."""
     _note_if_cached(job)
@@ -133,7 +144,7 @@ def print_pages(
     return warnings.codes
 
 
-def end_following(client: Client, ended: dict[str, Any], shown_codes: set[str]) -> None:
+def end_following(client: Client, ended: JobJson, shown_codes: set[str]) -> None:
     """Tell a terminal how a job has ended. A program gets only the job's further warnings."""
     if is_watched():
         end_job(client, ended, Stay(has_shown_log=True, shown_codes=shown_codes))
@@ -141,7 +152,7 @@ def end_following(client: Client, ended: dict[str, Any], shown_codes: set[str]) 
         warn_about_job(ended, shown_codes)
 
 
-def _note_if_cached(job: dict[str, Any]) -> None:
+def _note_if_cached(job: JobJson) -> None:
     if job["reason"] == "cached":
         note(f"jobctl: job {shown_id(job['id'])} has no log, because it {job['detail']}")
 
@@ -249,7 +260,7 @@ def events(
         print_events(session.client, form, Ops.list_job_events(job_id, limit=limit), after)
 
 
-def _attempt_columns(session: Session) -> tuple[Column, ...]:
+def _attempt_columns(session: Session) -> tuple[Column[AttemptJson], ...]:
     return (
         ("TASK", lambda item: str(item["task"])),
         ("ATTEMPT", lambda item: str(item["attempt"])),
@@ -262,7 +273,7 @@ def _attempt_columns(session: Session) -> tuple[Column, ...]:
     )
 
 
-def _attempt_reason(attempt: dict[str, Any]) -> str:
+def _attempt_reason(attempt: AttemptJson) -> str:
     if attempt["detail"] or attempt["reason"] == "exit":  # the exit code has its own column
         return str(attempt["detail"])
     return words(attempt["reason"])
@@ -274,7 +285,7 @@ def _read_output(client: Client, asked: Operation[Any], digest: str | None = Non
     return client.run(read_output(asked, digest))
 
 
-def shown_output(client: Client, job: dict[str, Any]) -> str:
+def shown_output(client: Client, job: JobDetailJson) -> str:
     """Return a job's output on one line, its size if it is large, or "" if there is none."""
     if job["state"] != "succeeded" or job["tasks"] > 1:
         return ""

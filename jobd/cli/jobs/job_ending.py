@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from actors.core.text.unmatched import CHECK_THE_PATH, failed_for_results, unmatched_note
 from actors.errors import JobdError
@@ -24,7 +24,12 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import BroadcastDetailJson, JobDetailJson, JobJson, RunJson
+
+
 # With these reasons, the job's program never ran, so it is no news that it wrote nothing.
+_DELETED: Final[str] = "deleted"  # the state at the end of a log whose job is gone
 _UNSTARTED: Final = ("image", "install", "login", "registry", "spawn")
 _LINE_CHARS: Final = 500
 
@@ -36,7 +41,7 @@ class Arrival(NamedTuple):
     unmatched: Sequence[str] = ()
     step: Advice | None = None
     error: JobdError | None = None
-    job: dict[str, Any] | None = None  # with all its fields
+    job: JobDetailJson | None = None  # with all its fields
 
 
 class Stay(NamedTuple):
@@ -50,7 +55,7 @@ class Stay(NamedTuple):
     lacks_output: bool = False  # a program has got only a part of it
 
 
-def end_job(client: Client, ended: dict[str, Any], stay: Stay | None = None) -> int:
+def end_job(client: Client, ended: JobJson, stay: Stay | None = None) -> int:
     """Print the ending of a job, and return its exit code."""
     end_open_line()
     stay = stay or Stay()
@@ -59,17 +64,17 @@ def end_job(client: Client, ended: dict[str, Any], stay: Stay | None = None) -> 
     return failure.of_job(ended) or (failure.NOT_FOUND if stay.lacks_output else 0)
 
 
-def _detailed(client: Client, ended: dict[str, Any], stay: Stay) -> dict[str, Any]:
+def _detailed(client: Client, ended: JobJson, stay: Stay) -> JobDetailJson:
     if stay.arrival and stay.arrival.job:
-        return stay.arrival.job | ended
+        return {**stay.arrival.job, **ended}
     with suppress(JobdError):
         if "spec" not in ended:  # the end of a log has only the fields of a list
-            return dict(client.call(Ops.get_job(ended["id"]))) | ended
-    return ended
+            return {**client.call(Ops.get_job(ended["id"])), **ended}
+    return cast("JobDetailJson", ended)  # the details may be missing, so read them with `get`
 
 
-def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
-    if job["state"] == "deleted":
+def _ending(client: Client, job: JobDetailJson, stay: Stay) -> Ending:
+    if job["state"] == _DELETED:
         return Ending("failed", "The job was deleted", f"job {job['id']} deleted")
     facts = [stay.arrival.fact if stay.arrival else "", _uploaded(job), left_files_fact(job)]
     step = None
@@ -90,7 +95,7 @@ def _ending(client: Client, job: dict[str, Any], stay: Stay) -> Ending:
     return Ending(job["state"], headline, log_line, facts, step, unseen, excerpt)
 
 
-def _uploaded(job: dict[str, Any]) -> str:
+def _uploaded(job: JobDetailJson) -> str:
     """Tell a terminal where a job's artifacts went, unless one of their paths matched nothing."""
     spec = job.get("spec", {})
     uploads = (spec.get("artifacts") or {}).get("uploads")
@@ -105,7 +110,7 @@ def _uploaded(job: dict[str, Any]) -> str:
     return f"Uploaded to {', '.join(dict.fromkeys(folders))}."
 
 
-def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice | None]:
+def _advice(client: Client, job: JobDetailJson, stay: Stay) -> Iterator[Advice | None]:
     """Yield advice, beginning with the most useful. The first command ends the search."""
     arrival, has_succeeded = stay.arrival or Arrival(), job["state"] == "succeeded"
     if has_succeeded and arrival.error:
@@ -124,7 +129,7 @@ def _advice(client: Client, job: dict[str, Any], stay: Stay) -> Iterator[Advice 
     yield arrival.step
 
 
-def _missing_result_advice(client: Client, job: dict[str, Any]) -> Iterator[Advice | None]:
+def _missing_result_advice(client: Client, job: JobDetailJson) -> Iterator[Advice | None]:
     """The job has done its work, so the result is probably at another path."""
     from jobd.cli.jobs.advice.old_paths import old_path_advice
 
@@ -134,7 +139,7 @@ def _missing_result_advice(client: Client, job: dict[str, Any]) -> Iterator[Advi
     yield folder_advice(client, job["id"])
 
 
-def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[Notice]:
+def _warnings(job: JobDetailJson, arrival: Arrival | None) -> list[Notice]:
     warnings = shown_notices(job)
     if arrival is None or job["reason"] in _UNSTARTED:
         return warnings
@@ -144,7 +149,7 @@ def _warnings(job: dict[str, Any], arrival: Arrival | None) -> list[Notice]:
     return warnings
 
 
-def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) -> Notice | None:
+def _download_notice(job: JobJson, arrival: Arrival, listed: set[str]) -> Notice | None:
     """Return the notice about the paths of `--get`, unless the node has `listed` its cause."""
     has_succeeded = job["state"] == "succeeded"
     if arrival.error and not has_succeeded:  # after a success, that error ends the command
@@ -158,7 +163,7 @@ def _download_notice(job: dict[str, Any], arrival: Arrival, listed: set[str]) ->
     return Notice("unmatched_artifacts", unmatched_note(arrival.unmatched), CHECK_THE_PATH)
 
 
-def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:
+def _log_line(job: JobJson, *, is_evident: bool) -> str:
     if job["reason"] == "cached":
         return f"job {job['id']} {job['detail']}; use --no-cache to run it"
     if job["state"] == "succeeded" or (is_evident and _is_explained_by_log(job)):
@@ -166,7 +171,7 @@ def _log_line(job: dict[str, Any], *, is_evident: bool) -> str:
     return f"job {job['id']} {job['sentence']}"
 
 
-def _is_explained_by_log(job: dict[str, Any]) -> bool:
+def _is_explained_by_log(job: JobJson) -> bool:
     """As with a local command, a single program's own stderr and exit code are enough."""
     from actors.core.spec.strict_shell import is_script_failure
 
@@ -175,7 +180,7 @@ def _is_explained_by_log(job: dict[str, Any]) -> bool:
     return job["reason"] == "exit" and not is_script_failure(job["detail"])
 
 
-def _headline(client: Client, job: dict[str, Any], stay: Stay) -> str:
+def _headline(client: Client, job: JobJson, stay: Stay) -> str:
     if job["reason"] == "cached":
         return f"{title_of(job)} {job['detail']}. Use --no-cache to run it"
     place = "" if stay.has_shown_start else place_of(client, job)
@@ -183,7 +188,7 @@ def _headline(client: Client, job: dict[str, Any], stay: Stay) -> str:
     return capitalized(outcome) if stay.has_shown_start else f"{title_of(job)} {outcome}"
 
 
-def _outcome(job: dict[str, Any], place: str) -> str:
+def _outcome(job: JobJson, place: str) -> str:
     if job["state"] == "failed" and job["reason"] in _UNSTARTED:
         return joined("failed to start", place, by=" ")
     parts = [job["state"], place, duration_words(job)]
@@ -194,7 +199,7 @@ def _outcome(job: dict[str, Any], place: str) -> str:
     return joined(*parts, by=" ")
 
 
-def _cause(job: dict[str, Any]) -> str:
+def _cause(job: JobJson) -> str:
     if job["state"] == "succeeded":
         return ""
     if job["reason"] in ("exit", "spawn"):
@@ -202,14 +207,14 @@ def _cause(job: dict[str, Any]) -> str:
     return cause_text(job)
 
 
-def duration_words(work: dict[str, Any]) -> str:
+def duration_words(work: JobJson | RunJson | BroadcastDetailJson) -> str:
     """Return `in 12s` for a success, `after 12s` otherwise, or "" if the work never started."""
     if not (duration := took(work)):
         return ""
     return f"in {duration}" if work["state"].startswith("succeeded") else f"after {duration}"
 
 
-def log_excerpt(client: Client, job: dict[str, Any]) -> list[str]:
+def log_excerpt(client: Client, job: JobDetailJson) -> list[str]:
     """Return the end of a failed job's log as indented text, if it can be read."""
     if job["reason"] == "install":
         return []  # the job's detail has the error

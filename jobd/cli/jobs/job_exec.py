@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 from urllib.parse import urlencode
 
 import click
@@ -23,6 +23,10 @@ from jobd.cli.jobs.job_forward import server_named
 from jobd.cli.specs.job_spec import what_runs
 from jobd.cli.specs.spec_command import ARGV, SpecCommand
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson
+
 
 _SETTLE_S: Final = 3  # for the end of an attempt to reach the job's record
 
@@ -100,7 +104,7 @@ def is_interactive(client: Client, job_id: str) -> bool:
     return bool(client.call(Ops.get_job(job_id))["spec"].get("interactive"))
 
 
-def interact(client: Client, job_id: str) -> dict[str, Any]:
+def interact(client: Client, job_id: str) -> JobDetailJson:
     """Run the command of a new interactive job, and return the job as it ended. Raises Failure."""
     from jobd.cli.base.shell import Disconnected, run_shell
 
@@ -129,11 +133,11 @@ def interact(client: Client, job_id: str) -> dict[str, Any]:
     return _end_of(client, job)
 
 
-def _soon(client: Client, job_id: str) -> dict[str, Any]:
-    return dict(client.call(Ops.get_job(job_id, until="terminal").waiting(_SETTLE_S)))
+def _soon(client: Client, job_id: str) -> JobDetailJson:
+    return client.call(Ops.get_job(job_id, until="terminal").waiting(_SETTLE_S))
 
 
-def _end_of(client: Client, began: dict[str, Any]) -> dict[str, Any]:
+def _end_of(client: Client, began: JobJson) -> JobDetailJson:
     """Wait for a job whose command has ended. Cancel it if it is requeued, as after an eviction."""
     while (job := _soon(client, began["id"]))["state"] not in ENDED:
         if (job["state"], job["attempt"]) != ("running", began["attempt"]):
@@ -141,7 +145,7 @@ def _end_of(client: Client, began: dict[str, Any]) -> dict[str, Any]:
     return job
 
 
-def _cancelled(client: Client, job_id: str, reason: str) -> dict[str, Any]:
+def _cancelled(client: Client, job_id: str, reason: str) -> JobDetailJson:
     with suppress(Conflict):  # the job may have ended by itself
         client.call(Ops.cancel_job(job_id, body={"reason": reason}))
     return wait_for(client, job_id)

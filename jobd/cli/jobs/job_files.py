@@ -31,15 +31,16 @@ from jobd.notices import collecting_facts, ignoring, report
 
 if TYPE_CHECKING:
     from jobd.cli.jobs.live_files import LiveFiles
+    from jobd.client.json_views import JobFileJson, JobFilePageJson
     from jobd.files.outcomes import Downloaded
 
 _T = TypeVar("_T")
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[JobFileJson], ...]] = (
     ("PATH", lambda item: item["path"] + ("/" if item["type"] == "folder" else "")),
     ("SIZE", lambda item: size_text(item["size_bytes"]) if item["type"] == "file" else ""),
     ("LINK TO", lambda item: item["target"]),
 )
-_LAYOUT: Final = Layout(drop=("LINK TO",), empty="There are no files.")
+_LAYOUT: Final[Layout[JobFileJson]] = Layout(drop=("LINK TO",), empty="There are no files.")
 
 _folder_option = click.option(
     "--folder",
@@ -134,7 +135,7 @@ def files(
         limit = len(running[1]) if wants_every_item(form) else limit
         if len(running[1]) > limit:
             note(f"jobctl: there are {len(running[1]):,} entries; raise --limit, or give a pattern")
-        body: dict[str, Any] = {"items": running[1][:limit], "next_cursor": None}
+        body: JobFilePageJson = {"items": running[1][:limit], "next_cursor": None}
     elif is_kept or checkpoint:
         from jobd.cli.base.transfers import transferring
         from jobd.client.job_download import mention_later_runs, open_folder
@@ -165,7 +166,7 @@ def files(
 
 def _artifacts_page(
     client: Client, job_id: str, task: int, path: str | None, form: str, **page: Any
-) -> Any:
+) -> JobFilePageJson:
     """List a task's artifacts, even if they are only in its kept folder."""
     try:
         return read_list(

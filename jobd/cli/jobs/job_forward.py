@@ -8,7 +8,7 @@ import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import click
 
@@ -25,6 +25,10 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
 from jobd.discovery import has_node, is_loopback
 from jobd.discovery.places import host_of
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import ServerJson
+
 
 _HOST: Final = "127.0.0.1"
 _LAST_PORT: Final = 65_535
@@ -104,30 +108,30 @@ def forward(
         note(f"jobctl: job {shown_id(job_id)} has ended ({_wait_for_end(client, job_id)})")
 
 
-def server_named(client: Client, name: str) -> dict[str, Any] | None:
+def server_named(client: Client, name: str) -> ServerJson | None:
     """Return the server that a reference to a job means, if any. Raises Failure."""
     if is_id(name) or not NAME_RE.fullmatch(name):
         return None
     return client.find(Ops.get_server(name))
 
 
-def _server(client: Client, name: str, forwards: Sequence[Forward]) -> dict[str, Any] | None:
+def _server(client: Client, name: str, forwards: Sequence[Forward]) -> ServerJson | None:
     """Return the server that the arguments mean, or None if they mean the ports of a job."""
     server = server_named(client, name) if len(forwards) <= 1 else None
     is_other_port = server and forwards and server["port"] not in (None, forwards[0].port)
     return None if is_other_port else server
 
 
-def _forward_server(client: Client, server: dict[str, Any], forwards: Sequence[Forward]) -> None:
+def _forward_server(client: Client, server: ServerJson, forwards: Sequence[Forward]) -> None:
     from jobd.cli.base.tunnels import forwarding
 
     name, wanted = server["name"], forwards[0] if forwards else Forward(server["port"] or 0)
     if server["port"] is None and wanted.local is None:  # the port of its job varies
         wanted = wanted._replace(local=wanted.port)
-    spec = {}
+    spec: dict[str, Any] = {}
     if server["type"] == "container":
         with suppress(JobdError):  # a narrow token can't read it, so the server may need the port
-            spec = client.call(Ops.get_trigger(name))["spec"]
+            spec = client.call(Ops.get_trigger(name))["spec"] or {}
     with (
         suppress(KeyboardInterrupt),
         listening(client, spec, [wanted]) as ((listener, _),),

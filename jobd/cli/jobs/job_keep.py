@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, TypeVar
 
 import click
 
@@ -20,6 +20,12 @@ from jobd.cli.base.remarks import say_changed, say_outcome
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.jobs.left_files import minute
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import DeletedJson, JobDetailJson, KeptJson
+
+
+Part = TypeVar("Part", "KeptJson", "DeletedJson")
 
 
 @click.command()
@@ -55,39 +61,47 @@ def keep(session: Session, reference: str, duration: str | None, undo: bool) -> 
             print_lines(facts(kept_facts(job)))
         elif rows := kept_rows(job):
             print_lines(field_lines("table", rows))
-        if _parts(job, "deleted") and not undo:
+        if _deleted(job) and not undo:
             note("jobctl: keeping the job doesn't bring back the files that were already deleted")
 
 
-def kept_rows(job: dict[str, Any]) -> dict[str, str]:
+def kept_rows(job: JobDetailJson) -> dict[str, str]:
     """Return a row for each kept or deleted part of a job."""
-    rows = {f"{each['kind']}_deleted": each["detail"] for each in _parts(job, "deleted")}
-    for each in _parts(job, "kept"):
-        rows[f"{each['kind']}_kept"] = _terms(each, minute)
+    rows = {f"{kind}_deleted": part["detail"] for kind, part in _deleted(job)}
+    for kind, part in _kept(job):
+        rows[f"{kind}_kept"] = _terms(part, minute)
     if limits := job.get("result_limits"):
         rows["kept_within"] = "; ".join(limits)
     return rows
 
 
-def kept_facts(job: dict[str, Any]) -> Facts:
+def kept_facts(job: JobDetailJson) -> Facts:
     """Return where and how long a job's main result is kept, for a terminal.
 
     The node lists that part first. The other parts and the limits are left to `kept_rows`.
     """
-    parts = [(part["kind"], _terms(part, day)) for part in _parts(job, "kept")]
+    parts = [(kind, _terms(part, day)) for kind, part in _kept(job)]
     kinds = [kind for kind, terms in parts if terms == parts[0][1]]
     return {
         "Kept": f"{', '.join(kinds)} {parts[0][1]}" if parts else "",
-        "Deleted": [f"{part['kind']}: {part['detail']}" for part in _parts(job, "deleted")],
+        "Deleted": [f"{kind}: {part['detail']}" for kind, part in _deleted(job)],
     }
 
 
-def _parts(job: dict[str, Any], field: str) -> list[dict[str, Any]]:
-    """Return the parts of a job that are `kept` or `deleted`, including its large output."""
-    output = job.get(f"output_{field}")
-    return [*([output | {"kind": "output"}] if output else []), *job.get(field, ())]
+def _kept(job: JobDetailJson) -> list[tuple[str, KeptJson]]:
+    return _by_kind(job.get("output_kept"), job.get("kept", []))
 
 
-def _terms(part: dict[str, Any], time_text: Callable[[str], str]) -> str:
+def _deleted(job: JobDetailJson) -> list[tuple[str, DeletedJson]]:
+    return _by_kind(job.get("output_deleted"), job.get("deleted", []))
+
+
+def _by_kind(output: Part | None, others: list[Part]) -> list[tuple[str, Part]]:
+    """Return the parts of a job with their kinds, beginning with its large output."""
+    parts: list[tuple[str, Part]] = [("output", output)] if output else []
+    return parts + [(part["kind"], part) for part in others]
+
+
+def _terms(part: KeptJson, time_text: Callable[[str], str]) -> str:
     terms: str = part.get("terms", "until {until}" if part["until"] else "")
     return terms.replace("{until}", time_text(part["until"])) if part["until"] else terms

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 from click.core import ParameterSource
@@ -31,35 +31,45 @@ from jobd.cli.base.watch import once_per_change, watch, watch_option
 from jobd.cli.base.whole_lists import read_list, wants_every_item
 from jobd.cli.jobs.job_metrics import progress_text
 from jobd.cli.jobs.list_screen import jobs_layout, kept_mark, overview_lines, rows_that_fit
-from jobd.cli.jobs.listed_runs import overview_with, read_runs, run_query, with_run_cells
+from jobd.cli.jobs.listed_runs import Row, overview_with, read_runs, run_query, with_run_cells
 from jobd.cli.specs.job_options import TYPES
 from jobd.client.endpoints import Ops
 from jobd.client.lost_data import missing_history
 from jobd.client.operation import Operation
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, JobOverviewJson, JobPageJson, RunJson, RunPageJson
+
+
 STATES: Final = click.Choice(
     ["scheduled", "waiting", "pending", "running", "succeeded", "failed", "cancelled", "expired"]
 )
-_COLUMNS: Final[tuple[Column, ...]] = (
+
+
+def _labels(work: JobJson | RunJson) -> str:
+    return ",".join(f"{name}={value}" for name, value in work["labels"].items())
+
+
+_COLUMNS: Final[tuple[Column[JobJson], ...]] = (
     ("ID", lambda job: job["id"]),
     ("NAME", display_name),
     ("TYPE", shown_type),
     ("STATE", state),
     ("AGE", lambda job: age(job["submitted_at"])),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[JobJson], ...]] = (
     ("REASON", lambda job: job["reason"]),
     ("ATTEMPT", lambda job: str(job["attempt"])),
     ("EXIT", lambda job: "" if job["exit_code"] is None else str(job["exit_code"])),
     ("PRIORITY", lambda job: str(job["priority"])),
-    ("LABELS", lambda job: ",".join(f"{k}={v}" for k, v in job["labels"].items())),
+    ("LABELS", _labels),
     ("COMMAND", lambda job: job.get("command", "")),
 )
 
 
-def _optional(page: dict[str, Any]) -> list[Column]:
+def _optional(page: JobPageJson) -> list[Column[JobJson]]:
     """Return the columns that appear only if a job on the page has a value for them."""
-    columns: list[Column] = [
+    columns: list[Column[Row]] = [
         ("PROGRESS", progress_text),
         ("KEPT", kept_mark),
         ("STATUS", beyond_state),
@@ -67,11 +77,11 @@ def _optional(page: dict[str, Any]) -> list[Column]:
     return [(title, cell) for title, cell in columns if any(map(cell, page["items"]))]
 
 
-def _columns(session: Session) -> tuple[Column, ...]:
+def _columns(session: Session) -> tuple[Column[JobJson], ...]:
     return (*_COLUMNS, ("NODE", session.place_of), ("DURATION", _duration))
 
 
-def _duration(job: dict[str, Any]) -> str:
+def _duration(job: JobJson | RunJson) -> str:
     start, end = job["started_at"], job["finished_at"]
     if not start or not (end or job["state"] == "running"):
         return ""
@@ -79,8 +89,10 @@ def _duration(job: dict[str, Any]) -> str:
     return duration(end_s - datetime.fromisoformat(start).timestamp())
 
 
-_RUN_CELLS: Final[dict[str, Cell]] = {
-    **{title: cell for title, cell in (*_COLUMNS, *_WIDE) if title in ("ID", "REASON", "LABELS")},
+_RUN_CELLS: Final[dict[str, Cell[RunJson]]] = {
+    "ID": lambda run: run["id"],
+    "REASON": lambda run: run["reason"],
+    "LABELS": _labels,
     "NAME": lambda run: run["pipeline"],
     "TYPE": lambda run: "pipeline",
     "STATE": lambda run: run["state"],
@@ -170,10 +182,10 @@ def list_(
 
 def _show_overview(
     session: Session,
-    read: Operation[Any],
-    runs: Operation[Any] | None,
+    read: Operation[JobOverviewJson],
+    runs: Operation[RunPageJson] | None,
     rows: int,
-    layout: Layout,
+    layout: Layout[Row],
     *,
     watching: bool,
 ) -> None:
@@ -181,7 +193,7 @@ def _show_overview(
         lambda: read_runs(session.client, runs, rows, "table") if runs else ([], False)
     )
 
-    def lines(overview: dict[str, Any]) -> list[str]:
+    def lines(overview: JobOverviewJson) -> list[str]:
         found, has_more = runs_beside(overview)
         return overview_lines(layout, overview_with(overview, found, rows, has_more=has_more))
 
@@ -196,8 +208,8 @@ def _show_overview(
 
 
 def _runs_after(
-    session: Session, query: Operation[Any] | None, page: dict[str, Any], limit: int, form: str
-) -> list[dict[str, Any]] | None:
+    session: Session, query: Operation[RunPageJson] | None, page: JobPageJson, limit: int, form: str
+) -> list[RunJson] | None:
     """Return the runs for which a page of jobs has room, and say if there are more."""
     if query is None:
         return None
@@ -210,16 +222,17 @@ def _runs_after(
 
 def _print_page(
     session: Session,
-    page: dict[str, Any],
-    runs: list[dict[str, Any]] | None,
+    page: JobPageJson,
+    runs: list[RunJson] | None,
     form: str,
-    layout: Layout,
+    layout: Layout[Row],
 ) -> None:
     columns = with_run_cells([*_columns(session), *_optional(page)], _RUN_CELLS)
     wide = with_run_cells(_WIDE, _RUN_CELLS)
+    shown: Any = page  # a page of jobs has no place for runs
     if runs is not None:
         is_table = form in ("table", "wide")
-        page = page | ({"items": [*page["items"], *runs]} if is_table else {"runs": runs})
-    print_items(form, page, kind="job", columns=columns, wide=wide, layout=layout)
+        shown = {**page, **({"items": [*page["items"], *runs]} if is_table else {"runs": runs})}
+    print_items(form, shown, kind="job", columns=columns, wide=wide, layout=layout)
     if runs and form == "name":
         print_lines(f"run/{run['id']}" for run in runs)

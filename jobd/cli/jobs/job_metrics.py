@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -16,14 +16,18 @@ from jobd.cli.base.output import item_lines, note, print_lines, print_one
 from jobd.cli.base.session import Session, pass_session
 from jobd.client.endpoints import Ops
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, MetricSeriesJson
+
+
+_COLUMNS: Final[tuple[Column[MetricSeriesJson], ...]] = (
     ("NAME", lambda series: series["name"]),
     ("LAST", lambda series: _number(series["last"])),
     ("MIN", lambda series: _number(series["min"])),
     ("MAX", lambda series: _number(series["max"])),
     ("POINTS", lambda series: str(len(series["points"]))),
 )
-_LAYOUT: Final = Layout(drop=("POINTS", "MAX", "MIN"), shorten=("NAME",))
+_LAYOUT: Final[Layout[MetricSeriesJson]] = Layout(drop=("POINTS", "MAX", "MIN"), shorten=("NAME",))
 
 
 @click.command()
@@ -45,7 +49,7 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
     body = session.client.call(Ops.get_job_metrics(job_id, task=task))
     if form == "csv":
         fields = ("name", "time", "attempt", "step", "value", "job")
-        points = (series | point for series in body["series"] for point in series["points"])
+        points = ({**series, **point} for series in body["series"] for point in series["points"])
         rows = [["" if row.get(key) is None else str(row[key]) for key in fields] for row in points]
         print_csv([list(fields), *rows], exact_form="json")
     elif form != "table":
@@ -64,7 +68,7 @@ def metrics(session: Session, reference: str, task: int, form: str) -> None:
         raise Failure("the exported metrics are incomplete", remedy="Try again later.")
 
 
-def progress_text(job: dict[str, Any]) -> str:
+def progress_text(job: JobJson) -> str:
     """Return a job's progress, such as `Epoch 2/5 30%, 1h05m left`, or "" if it has none."""
     if not (progress := job.get("progress")):
         return ""
@@ -80,7 +84,7 @@ def progress_text(job: dict[str, Any]) -> str:
     return f"{text}, {left} left"
 
 
-def last_values(job: dict[str, Any]) -> str:
+def last_values(job: JobJson) -> str:
     """Return the last value of each of a job's metrics, on one line."""
     return " ".join(f"{k}={_number(v['last'])}" for k, v in job.get("metrics", {}).items())
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from actors.errors import JobdError
 from jobd.cli.base.failure import USAGE, Failure
@@ -22,6 +22,9 @@ from jobd.cli.specs.job_spec import read_spec
 from jobd.cli.specs.working_directory import settle, settle_document
 from jobd.client.endpoints import Ops
 from jobd.files.answers import Side
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import AcceptedJson
 
 
 def retry(
@@ -119,13 +122,13 @@ def _repeat(
     flags: dict[str, Any],
     inputs: tuple[str, ...],
     args: tuple[str, ...],
-) -> dict[str, Any]:
+) -> AcceptedJson:
     """Let the node repeat a job, and return its response."""
     body: dict[str, Any] = {"args": args} if args else {}
     if inputs:
         source = session.client.call(Ops.get_job_source(job_id))["source"]
         body["input"] = as_single_job(source, inputs)["input"]
-    return dict(session.client.call(Ops.retry_job(job_id, body=body, **flags)))
+    return session.client.call(Ops.retry_job(job_id, body=body, **flags))
 
 
 def _changed_spec(

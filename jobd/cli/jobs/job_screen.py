@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Mapping
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.python.variables import ADDED_BY_CLIENT
 from actors.core.spec.shebang import shown_script
@@ -53,16 +54,19 @@ from jobd.cli.jobs.job_keep import kept_facts
 from jobd.client.endpoints import Ops
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson, RunDetailJson, RunJson
+
+
 _SHORT_CAUSE_CHARS: Final = 20  # such as an exit code, which joins the first line
 _SCRIPT_LINES: Final = 8
-_Job = dict[str, Any]
 
 
-def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
+def job_screen(session: Session, job: JobDetailJson, texts: dict[str, Any]) -> list[str]:
     """Return a job's screen. `texts` has the fields in the words that a pipe gets too."""
     run = _run_of(session, job)
     is_waiting = job["state"] in ("pending", "waiting")
-    why = if_available(session.client, Ops.explain_job(job["id"])) if is_waiting else {}
+    why = (if_available(session.client, Ops.explain_job(job["id"])) or {}) if is_waiting else {}
     shows_log = job["state"] in ("failed", "running")
     return sections(
         _heading(session, job, run, why),
@@ -84,7 +88,7 @@ def job_screen(session: Session, job: _Job, texts: dict[str, Any]) -> list[str]:
     )
 
 
-def _why_no_copy(job: _Job) -> str | None:
+def _why_no_copy(job: JobDetailJson) -> str | None:
     has_notice = any(notice["code"] == "uncopied_checkpoint" for notice in job.get("notices", ()))
     return None if has_notice else job.get("copy_problem")
 
@@ -95,11 +99,11 @@ def why_screen(session: Session, why: dict[str, Any]) -> list[str]:
     return _heading(session, job, _run_of(session, job), {} if job["finished_at"] else why)
 
 
-def _run_of(session: Session, job: _Job) -> dict[str, Any]:
-    return if_available(session.client, Ops.get_run(job["run"])) if job["run"] else {}
+def _run_of(session: Session, job: JobJson) -> RunDetailJson | None:
+    return if_available(session.client, Ops.get_run(job["run"])) if job["run"] else None
 
 
-def _heading(session: Session, job: _Job, run: dict[str, Any], why: dict[str, Any]) -> list[str]:
+def _heading(session: Session, job: JobJson, run: RunJson | None, why: dict[str, Any]) -> list[str]:
     title = f"{run['pipeline']}/{job['step']}" if run and job["step"] else display_name(job)
     causes = [cause_text(job), *map(because, why.get("reasons", ())), *node_lines(why)]
     standing = _standing(session, job)
@@ -109,7 +113,7 @@ def _heading(session: Session, job: _Job, run: dict[str, Any], why: dict[str, An
     return [*first, *prose(f"  {cause}" for cause in dict.fromkeys(causes) if cause)]
 
 
-def _standing(session: Session, job: _Job) -> str:
+def _standing(session: Session, job: JobJson) -> str:
     state, place, duration = shown_state(job), session.place_of(job), took(job)
     where = f" on {place}" if place else ""
     if job["finished_at"]:
@@ -123,7 +127,7 @@ def _standing(session: Session, job: _Job) -> str:
     return f"is {state}, and was submitted {relative(job['submitted_at'])}"
 
 
-def _results(job: _Job, texts: dict[str, Any]) -> Facts:
+def _results(job: JobDetailJson, texts: dict[str, Any]) -> Facts:
     return {
         "Tasks": tally(job["task_states"] or {}),
         "Progress": texts["progress"],
@@ -134,7 +138,7 @@ def _results(job: _Job, texts: dict[str, Any]) -> Facts:
     }
 
 
-def _settings(job: _Job, texts: dict[str, Any]) -> Facts:
+def _settings(job: JobDetailJson, texts: dict[str, Any]) -> Facts:
     spec = job.get("spec") or {}
     return {
         "Description": spec.get("description"),
@@ -168,7 +172,7 @@ def _timeout(spec: dict[str, Any]) -> str:
     return span(timeout_ms / 1000) if timeout_ms else ""
 
 
-def _command(job: _Job, spec: dict[str, Any]) -> list[str]:
+def _command(job: JobJson, spec: dict[str, Any]) -> list[str]:
     """Prefer the spec, because the node shortens a job's `command`."""
     match spec.get("argv"):
         case [*argv] if script := shown_script(argv):
@@ -196,8 +200,8 @@ def _needs(spec: dict[str, Any]) -> str:
     return ", ".join(needs)
 
 
-def _history(job: _Job, run: dict[str, Any]) -> Facts:
-    changes = job.get("changes") or {}
+def _history(job: JobDetailJson, run: RunJson | None) -> Facts:
+    changes: Mapping[str, Any] = job.get("changes") or {}
     return {
         "Attempt": str(job["attempt"]) if job["attempt"] > 1 else "",
         "Run": f"{run['pipeline']} ({short(run['id'])})" if run else short(job["run"]),
@@ -215,7 +219,7 @@ def _change(part: str, names: list[str] | bool) -> str:
     return f"{part}: {', '.join(names)}" if isinstance(names, list) else words(part)
 
 
-def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
+def _next_step(session: Session, job: JobDetailJson, run: RunJson | None) -> list[str]:
     id_of = partial(usable_id, session.client)
     if job.get("held") and not job["finished_at"]:
         return next_step("To let it continue", f"jobctl job release {id_of(job['id'])}")
@@ -225,7 +229,7 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
         return []
     if successor := job.get("retried_by") or job.get("resumed_by"):
         return next_step("To see its successor", f"jobctl get {id_of(successor)}")
-    if run.get("state") == "failed" and not run["of_run"] and not would_fail_again(run):
+    if run and run["state"] == "failed" and not run["of_run"] and not would_fail_again(run):
         choices = retry_choices(run, id_of(run["id"]), "To continue the run from this step")
         return [line for choice in choices for line in next_step(*choice)]
     if job["run"]:
@@ -243,6 +247,7 @@ def _next_step(session: Session, job: _Job, run: dict[str, Any]) -> list[str]:
     return next_step("To run it again", retry_line(job, id_of(job["id"])))
 
 
-def _next_step_for_records(session: Session, job: _Job) -> list[str]:
+def _next_step_for_records(session: Session, job: JobJson) -> list[str]:
     trigger = if_available(session.client, Ops.get_trigger(job["name"]))
-    return next_step(*how_to_repeat_records(trigger)) if trigger.get("stream") else []
+    stream = trigger.get("stream") if trigger else None
+    return next_step(*how_to_repeat_records(job["name"], stream)) if stream else []

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING
 
 from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
@@ -23,8 +23,11 @@ from jobd.client.lasting_folder import has_lasting_folder
 from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import files_text
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson, LeftFilesJson
 
-def left_files_fact(job: dict[str, Any]) -> str:
+
+def left_files_fact(job: JobDetailJson) -> str:
     """Name the files that only a job's nodes have, if there are any."""
     places = job.get("left_files", ())
     is_resumable = job["state"] != "succeeded" and has_checkpoint(job)
@@ -36,7 +39,7 @@ def left_files_fact(job: dict[str, Any]) -> str:
     return f"The job's node keeps {kept}." if kept else ""
 
 
-def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
+def left_files_advice(client: Client, job: JobDetailJson) -> Advice | None:
     """Return the command that fetches those files."""
     if not (places := job.get("left_files")):
         return None
@@ -53,14 +56,14 @@ def left_files_advice(client: Client, job: dict[str, Any]) -> Advice | None:
     return Advice(needing_run_scope(client, "To download"), command)
 
 
-def _is_plain_success(job: dict[str, Any]) -> bool:
+def _is_plain_success(job: JobDetailJson) -> bool:
     """Return whether a resumable job's ending has only one line of the terminal for its files."""
     is_resumable = has_lasting_folder(job.get("spec", {}))
     is_plain = job["state"] == "succeeded" and not shown_notices(job)
     return is_resumable and is_plain and len(job.get("left_files", ())) == 1 and is_watched()
 
 
-def _has_only_checkpoints(job: dict[str, Any]) -> bool:
+def _has_only_checkpoints(job: JobDetailJson) -> bool:
     """Return whether a job has delivered its artifacts, and left only what a resume would need."""
     spec = job.get("spec", {})
     if "artifacts" not in spec or shown_notices(job):
@@ -69,7 +72,7 @@ def _has_only_checkpoints(job: dict[str, Any]) -> bool:
     return has_lasting_folder(spec) or places <= {"checkpoint"}
 
 
-def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:
+def _flags(job: JobJson, left: LeftFilesJson) -> str:
     flags = f"--{left['place']}"
     if job["tasks"] > 1:
         flags += f" --task {left['task']}"
@@ -78,14 +81,14 @@ def _flags(job: dict[str, Any], left: dict[str, Any]) -> str:
     return flags
 
 
-def _description(left: dict[str, Any]) -> str:
+def _description(left: LeftFilesJson) -> str:
     amount = files_text(left["files"], left["size_bytes"])
     until = f" until {_time(left['expires_at'])}" if left["expires_at"] else ""
     longer = ", and then while there is room" if left.get("stays_longer") else ""
     return f"{amount}{until}{longer}: {_paths(left)}"
 
 
-def _paths(left: dict[str, Any]) -> str:
+def _paths(left: LeftFilesJson) -> str:
     paths = [path if path.isprintable() else repr(path) for path in left["paths"]]
     return first_few(paths, len(paths), left["files"])
 
@@ -94,7 +97,7 @@ def _time(stamp: str) -> str:
     return when(stamp) if is_watched() else minute(stamp)
 
 
-def note_left_files(client: Client, job: dict[str, Any]) -> None:
+def note_left_files(client: Client, job: JobDetailJson) -> None:
     """Name the files that only a job's nodes have, and the caches that those didn't keep."""
     for left in job.get("left_files", ()):
         flags = _flags(job, left)
@@ -110,7 +113,7 @@ def note_left_files(client: Client, job: dict[str, Any]) -> None:
         note(f"jobctl: the job's node didn't keep these caches: {', '.join(named)}")
 
 
-def _may_have_unrecorded_folder(job: dict[str, Any]) -> bool:
+def _may_have_unrecorded_folder(job: JobDetailJson) -> bool:
     """Only its node knows whether it keeps the files of a quick job."""
     if job.get("left_files") or {"checkpoint", "workspace"} & job.get("spec", {}).keys():
         return False

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.errors import Forbidden
 from jobd.cli.base.client import Client
@@ -14,14 +14,17 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobOverviewJson, RunJson, RunPageJson
+
+
+Row = Any  # a job, the row of an overview, or a run; each column's cell has its own type
 _RUN_STATES: Final = (*STATES["run", False], *STATES["run", True])
 _ENDED: Final = (*STATES["job", True], *STATES["run", True])
 _FOR_JOBS_ONLY: Final = ("type", "label", "q", "run")
 
-_Item = dict[str, Any]
 
-
-def run_query(filters: dict[str, Any], form: str) -> Operation[Any] | None:
+def run_query(filters: dict[str, Any], form: str) -> Operation[RunPageJson] | None:
     """Return the request for the runs that pass the filters of `ps`, if those ask for any."""
     asked = filters["state"]
     states = [state for state in _RUN_STATES if state.removesuffix("_with_warnings") in asked]
@@ -33,8 +36,8 @@ def run_query(filters: dict[str, Any], form: str) -> Operation[Any] | None:
 
 
 def read_runs(
-    client: Client, query: Operation[Any], limit: int, form: str
-) -> tuple[list[_Item], bool]:
+    client: Client, query: Operation[RunPageJson], limit: int, form: str
+) -> tuple[list[RunJson], bool]:
     """Return the newest runs, and whether there are more."""
     try:
         page = read_list(client, query.with_query(limit=limit), form)
@@ -43,15 +46,19 @@ def read_runs(
     return items_of(page, "run"), bool(page["next_cursor"])
 
 
-def overview_with(overview: _Item, runs: list[_Item], rows: int, *, has_more: bool) -> _Item:
+def overview_with(
+    overview: JobOverviewJson, runs: list[RunJson], rows: int, *, has_more: bool
+) -> JobOverviewJson:
     """Return an overview of jobs with these runs among its rows."""
     if not runs:
         return overview
-    items = sorted([*overview["items"], *runs], key=lambda row: row["id"], reverse=True)
+    items: list[Row] = [*overview["items"], *runs]
+    items.sort(key=lambda row: row["id"], reverse=True)
     items.sort(key=lambda row: (row["state"] in _ENDED, row["state"] != "running"))
     left_out = [row["state"] for row in items[rows:]]
     unfinished = sum(state not in _ENDED for state in left_out)
-    return overview | {
+    return {
+        **overview,
         "items": items[:rows],
         "more": overview["more"] + len(left_out) + has_more,
         "more_unfinished": overview["more_unfinished"] + unfinished,
@@ -59,11 +66,13 @@ def overview_with(overview: _Item, runs: list[_Item], rows: int, *, has_more: bo
     }
 
 
-def with_run_cells(columns: Sequence[Column], cells: Mapping[str, Cell]) -> list[Column]:
+def with_run_cells(
+    columns: Sequence[Column[Row]], cells: Mapping[str, Cell[RunJson]]
+) -> list[Column[Row]]:
     """Return the columns of jobs, with these cells for a run. Its other cells stay empty."""
 
-    def for_both(title: str, of_job: Cell) -> Cell:
-        of_run = cells.get(title, lambda run: "")
+    def for_both(title: str, of_job: Cell[Row]) -> Cell[Row]:
+        of_run: Cell[RunJson] = cells.get(title, lambda run: "")
         return lambda row: of_job(row) if "type" in row else of_run(row)
 
     return [(title, for_both(title, cell)) for title, cell in columns]

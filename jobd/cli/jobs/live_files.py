@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import IO, Any, Final
+from typing import IO, TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
 from actors import limits
@@ -36,7 +36,9 @@ from jobd.client.task_chunks import TaskFiles
 from jobd.files.transfer import Progress, in_thread
 from jobd.notices import ignoring, report
 
-Item = dict[str, Any]
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobFileJson
+
 
 _COMPLAINT_BYTES: Final = 64 * 1024
 _OF_KERNEL: Final = frozenset({"./proc", "./sys"})  # tar can't read these
@@ -46,12 +48,12 @@ _CHANGED: Final = 1  # the exit code of tar if a file has changed while it was b
 class LiveFiles:
     """The working directory of a running task, or its checkpoint. Methods raise JobdError."""
 
-    def __init__(self, client: Client, job: dict[str, Any], task: int, checkpoint: bool) -> None:
+    def __init__(self, client: Client, job: JobDetailJson, task: int, checkpoint: bool) -> None:
         self._client, self._job, self._task, self._checkpoint = client, job, task, checkpoint
         if checkpoint and has_lasting_folder(job["spec"]):
             self._checkpoint = bool(self._items(""))  # or else its folder is its checkpoint
 
-    def listing(self, path: str) -> list[Item]:
+    def listing(self, path: str) -> list[JobFileJson]:
         """Return the entries of a folder, or those that match a pattern."""
         found = list(self._matches(Patterns([path]), ())) if names_of(path) else self._items("")
         is_folder = [(e["type"], e["path"]) for e in found] == [
@@ -64,7 +66,9 @@ class LiveFiles:
         hidden = () if self._checkpoint else list(_borrowed(self._job["spec"]))
         return [each["path"] for each in self._matches(Patterns(patterns), hidden)]
 
-    def _matches(self, patterns: Patterns, hidden: Sequence[str], top: str = "") -> Iterator[Item]:
+    def _matches(
+        self, patterns: Patterns, hidden: Sequence[str], top: str = ""
+    ) -> Iterator[JobFileJson]:
         for item in self._items(top):
             if (path := item["path"]) in hidden:
                 continue
@@ -73,7 +77,7 @@ class LiveFiles:
             elif item["type"] == "folder" and patterns.may_cover_inside(path):
                 yield from self._matches(patterns, hidden, path)
 
-    def _items(self, folder: str) -> list[Item]:
+    def _items(self, folder: str) -> list[JobFileJson]:
         query = {"task": self._task, "path": folder, "checkpoint": self._checkpoint or None}
         with suppress(NotFound):  # the job may have deleted it
             page = self._client.call(Ops.list_live_folder(self._job["id"], **query))

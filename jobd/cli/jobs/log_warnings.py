@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.model.notice import Notice
 from jobd.cli.base.output import note, warn
 from jobd.cli.base.progress import lines_of
 from jobd.cli.jobs.follow import end_open_line, write_record
 from jobd.client.work_notices import shown_notices
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, LogLineJson
+
 
 _LINE: Final = r"warning: (.*) \[([a-z0-9_]+)\]"
 _URGENT: Final = "started_over"  # it can't wait for the job's end, and doesn't change until then
@@ -21,12 +25,12 @@ class LogWarnings:
     def __init__(self) -> None:
         self.codes: set[str] = set()
 
-    def copy(self, record: dict[str, Any]) -> None:
+    def copy(self, record: LogLineJson) -> None:
         """Print a record as it is."""
         self.take(record)
         write_record(record)
 
-    def take(self, record: dict[str, Any]) -> None:
+    def take(self, record: LogLineJson) -> None:
         """Note a record that is about to be printed. It may have several lines."""
         if record["stream"] == "jobd":
             self.codes |= {each.code for each in map(warning_in, lines_of(record)) if each}
@@ -39,7 +43,7 @@ class LogWarnings:
         else:
             note(f"jobctl: {news}")
 
-    def watch(self, job: dict[str, Any]) -> None:
+    def watch(self, job: JobJson) -> None:
         """Print the urgent notice of a running job."""
         for notice in shown_notices(job):
             if notice.code == _URGENT:

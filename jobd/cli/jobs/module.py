@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -24,14 +24,18 @@ from jobd.cli.specs.working_directory import with_sent_files
 from jobd.client.endpoints import Ops
 from jobd.files.large_script import as_job_if_large, stored_module
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import ModuleJson
+
+
 _TYPES: Final = "jobd.d.ts"
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[ModuleJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("REVISION", lambda item: str(item["revision"])),
     ("BYTES", lambda item: str(item["size_bytes"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[ModuleJson]] = Layout(
     cells={"BYTES": cells.size(), "UPDATED": cells.relative("updated_at")},
     titles={"BYTES": "SIZE"},
     hide=("REVISION",),

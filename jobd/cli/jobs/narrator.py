@@ -6,7 +6,7 @@ import threading
 from collections import deque
 from contextlib import suppress
 from itertools import takewhile
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.errors import JobdError
 from actors.limits import LIST_ITEMS
@@ -21,6 +21,10 @@ from jobd.cli.jobs.follow import end_open_line, write_record
 from jobd.cli.jobs.log_warnings import LogWarnings, warning_in
 from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson, LogLineJson
+
 
 _HELD_RECORDS: Final = 30
 _UV_ERROR: Final = ("error", "\u00d7")
@@ -40,7 +44,7 @@ class Narrator:
         self._next_record = 0
         self._starting = threading.Lock()  # the status line's thread may notice the start first
         self._is_start_due = is_watched()
-        self._held: deque[dict[str, Any]] = deque(maxlen=_HELD_RECORDS)
+        self._held: deque[LogLineJson] = deque(maxlen=_HELD_RECORDS)
 
     def started(self) -> None:
         """Say once where the job runs."""
@@ -50,12 +54,12 @@ class Narrator:
                 with suppress(JobdError), without_waiting():
                     self._show_start(self._client.call(Ops.get_job(self._job_id)))
 
-    def _show_start(self, job: dict[str, Any]) -> None:
+    def _show_start(self, job: JobDetailJson) -> None:
         running = joined("Running", title_of(job), place_of(self._client, job), by=" ")
         remark(joined(running, _gpu_of(self._client, job), self._purpose))
         self.has_shown_start = True
 
-    def watch(self, job: dict[str, Any]) -> None:
+    def watch(self, job: JobJson) -> None:
         """Show the news of a running job whose log isn't shown."""
         self.show_preparation()
         self.warnings.watch(job)
@@ -71,13 +75,13 @@ class Narrator:
                     if not record.get("progress"):
                         self._draw(record)
 
-    def _new_records(self) -> list[dict[str, Any]]:
+    def _new_records(self) -> list[LogLineJson]:
         query = {"attempt": 1, "from": self._next_record, "limit": LIST_ITEMS}
         page = self._client.call(Ops.read_logs(self._job_id, **query))
         self._next_record = page["next_from"]
-        return list(page["items"])
+        return page["items"]
 
-    def logged(self, record: dict[str, Any]) -> None:
+    def logged(self, record: LogLineJson) -> None:
         """Show a record of the job's log."""
         self.started()
         if self.line.on:
@@ -85,7 +89,7 @@ class Narrator:
         else:
             self._copy(record)
 
-    def _draw(self, record: dict[str, Any]) -> None:
+    def _draw(self, record: LogLineJson) -> None:
         if record.get("progress"):
             self._draw_progress(record)
             return
@@ -102,7 +106,7 @@ class Narrator:
             self.line.clear()  # even if the output goes to a pipe
             write_record(record)
 
-    def _draw_progress(self, record: dict[str, Any]) -> None:
+    def _draw_progress(self, record: LogLineJson) -> None:
         end_open_line()
         self._held.append(record)
         for text in lines_of(record):
@@ -111,7 +115,7 @@ class Narrator:
             else:
                 self.line.show(text)
 
-    def _copy(self, record: dict[str, Any]) -> None:
+    def _copy(self, record: LogLineJson) -> None:
         """Pass a record on. An installer's error waits, because the ending may repeat it."""
         self.warnings.take(record)
         is_installer = record.get("progress") and record["stream"] == "stderr"
@@ -122,7 +126,7 @@ class Narrator:
         else:
             write_record(record)
 
-    def ended(self, job: dict[str, Any]) -> None:
+    def ended(self, job: JobJson) -> None:
         """Show the last progress if the job has failed there, unless its ending has the error."""
         self.line.close()
         if job.get("started_at"):
@@ -135,20 +139,20 @@ class Narrator:
             write_record(self._held.popleft())
 
 
-def _is_from_jobd(record: dict[str, Any]) -> bool:
+def _is_from_jobd(record: LogLineJson) -> bool:
     return bool(record["stream"] == "jobd" or record.get("progress"))
 
 
-def _has_error(record: dict[str, Any]) -> bool:
+def _has_error(record: LogLineJson) -> bool:
     return any(text.startswith(_UV_ERROR) for text in lines_of(record))
 
 
-def title_of(job: dict[str, Any]) -> str:
+def title_of(job: JobJson) -> str:
     """Return a job's name with its short id."""
     return f"{display_name(job)} ({short(job['id'])})"
 
 
-def place_of(client: Client, job: dict[str, Any]) -> str:
+def place_of(client: Client, job: JobJson) -> str:
     """Return words such as `on pc`, or "" if the place is unknown."""
     if job.get("pool"):
         return f"in the pool {job['pool']}"
@@ -160,7 +164,7 @@ def place_of(client: Client, job: dict[str, Any]) -> str:
     return ""
 
 
-def _gpu_of(client: Client, job: dict[str, Any]) -> str:
+def _gpu_of(client: Client, job: JobDetailJson) -> str:
     if "gpu" not in job["spec"] or job.get("pool") or job["tasks"] > 1:
         return ""
     try:

@@ -15,6 +15,7 @@ from actors.errors import JobdError
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
 from jobd.client.endpoints import Ops
+from jobd.client.job_names import folder_of
 from jobd.files.choosing.selection import select_folder
 from jobd.notices import ignoring, report
 
@@ -38,7 +39,7 @@ def edits_since_sending(client: Client, job_id: str, folder: Path) -> Edits | No
         return None
     with suppress(JobdError, OSError):
         job = client.call(Ops.get_job(job_id))
-        if (job.get("origin") or {}).get("folder") == os.path.realpath(folder):
+        if folder_of(job) == os.path.realpath(folder):
             sent_s = datetime.fromisoformat(job["submitted_at"]).timestamp()
             results = job["spec"].get("artifacts", {}).get("paths", ())
             newer = (e.path for e in select_folder(folder).found if e.stat.st_mtime > sent_s)

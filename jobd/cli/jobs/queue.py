@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -27,14 +27,18 @@ from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson, QueuedJobJson
+
+
 _LOOK_S: Final = 0.5
 
 
-def _status(job: dict[str, Any]) -> str:
+def _status(job: QueuedJobJson) -> str:
     return "; ".join(filter(None, (short_sentence(job), job.get("obstacle"))))
 
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[QueuedJobJson], ...]] = (
     ("PLACE", lambda job: str(job["position"] or job["standing"])),
     ("ID", lambda job: job["id"]),
     ("NAME", display_name),
@@ -163,7 +167,7 @@ def update(
             warn_of_left_volumes(job["spec"], shown_id(job_id), node)
 
 
-def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -> None:
+def _while_held(session: Session, job: JobJson, change: Operation[Any]) -> None:
     """Stop a job for a change, and then leave its hold as it was."""
     reasons = session.client.call(Ops.explain_job(job_id := job["id"]))["reasons"]
     session.client.call(Ops.hold_job(job_id))
@@ -179,7 +183,7 @@ def _while_held(session: Session, job: dict[str, Any], change: Operation[Any]) -
                 session.client.persist(Ops.release_job(job_id))
 
 
-def _has_attempts(job: dict[str, Any]) -> bool:
+def _has_attempts(job: JobDetailJson) -> bool:
     return bool(
         job["task_states"].get("running") if job["tasks"] > 1 else job["state"] == "running"
     )

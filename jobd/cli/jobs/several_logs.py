@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from itertools import chain
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.errors import JobdError
 from jobd.api.base.log_cursor import data_of
@@ -14,8 +14,11 @@ from jobd.cli.base.session import Session
 from jobd.cli.jobs.follow import warn_about_job, whole_lines, written_pages
 from jobd.cli.jobs.job_details import end_following, logs, print_pages
 from jobd.client.endpoints import Ops
-from jobd.client.log_reader import Page
 from jobd.files.transfer import overlapped
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, LogPageJson
+
 
 JOBS_AT_ONCE: Final = 48  # a run's 1,000 steps then take about ten times as long as one
 _AHEAD_BYTES: Final = 256 * 1024  # of a job's log that wait in memory for their turn
@@ -32,7 +35,7 @@ def print_logs(
     """Print the log of each job under its title, which goes to stderr. The keys are job ids."""
     client = session.client
 
-    def begin(job_id: str) -> tuple[dict[str, Any], Iterator[Page] | None]:
+    def begin(job_id: str) -> tuple[JobDetailJson, Iterator[LogPageJson] | None]:
         job = client.call(Ops.get_job(job_id))
         if follow and not job["finished_at"]:
             return job, None
@@ -54,9 +57,9 @@ def print_logs(
                 warn_about_job(job, shown_codes)
 
 
-def _read_ahead(pages: Iterator[Page]) -> Iterator[Page]:
+def _read_ahead(pages: Iterator[LogPageJson]) -> Iterator[LogPageJson]:
     """Read the first pages now. An error is raised only after the pages that came before it."""
-    first: list[Page] = []
+    first: list[LogPageJson] = []
     size = 0
     try:
         for page in pages:
@@ -69,6 +72,6 @@ def _read_ahead(pages: Iterator[Page]) -> Iterator[Page]:
     return chain(first, pages)
 
 
-def _failing_after(pages: list[Page], error: JobdError) -> Iterator[Page]:
+def _failing_after(pages: list[LogPageJson], error: JobdError) -> Iterator[LogPageJson]:
     yield from pages
     raise error

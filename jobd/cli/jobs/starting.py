@@ -6,6 +6,7 @@ A `purpose`, such as `for 2027-01-09`, completes the first line on a terminal.
 from __future__ import annotations
 
 import sys
+from collections.abc import Mapping
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
@@ -29,11 +30,12 @@ from jobd.notices import collecting_facts
 
 if TYPE_CHECKING:
     from jobd.client.edited_files import Occasion
+    from jobd.client.json_views import AcceptedJson, JobJson
 
 
 def after_job_start(
     client: Client,
-    made: dict[str, Any],
+    made: AcceptedJson,
     *,
     wait: bool,
     follow: bool,
@@ -82,9 +84,7 @@ def stay_with_job(
     return end_job(client, ended, stay)
 
 
-def see_job_end(
-    client: Client, job_id: str, *, follow: bool, purpose: str
-) -> tuple[dict[str, Any], Stay]:
+def see_job_end(client: Client, job_id: str, *, follow: bool, purpose: str) -> tuple[JobJson, Stay]:
     """Show a new job's start, and with `follow` its output. Return the finished job."""
     narrator = Narrator(client, job_id, purpose)
     copy = LogCopy(job_id, narrator.logged)
@@ -112,7 +112,7 @@ def see_job_end(
 
 
 def print_started(
-    client: Client, form: str, made: dict[str, Any], kind: str, purpose: str = ""
+    client: Client, form: str, made: Mapping[str, Any], kind: str, purpose: str = ""
 ) -> None:
     """Print the id of what has been started, or the whole response."""
     id_ = made.get("run_id") or made["id"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from actors.errors import InvalidSpec, JobdError
 from jobd.api.base.failure import may_be_done
@@ -20,6 +20,10 @@ from jobd.cli.specs.documents import (
 )
 from jobd.client.endpoints import Ops
 from jobd.client.operation import mint_key
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import AcceptedJson
+
 
 Spec = dict[str, Any] | Document  # from flags alone, or from a file
 
@@ -37,7 +41,7 @@ def submit_spec(
     retry_of: str | None = None,
     *,
     headers: dict[str, str] | None = None,
-) -> dict[str, Any]:
+) -> AcceptedJson:
     """Submit a spec whose files have been sent, and return the response. Raises Failure."""
     body, key = spec.text if isinstance(spec, Document) else spec, mint_key(key)
     advice = (
@@ -48,7 +52,7 @@ def submit_spec(
     try:
         with advising_on_signal(advice):
             request = Ops.submit_job(body=body, resume=resumes, retry_of=retry_of)
-            return dict(session.client.call(request.with_key(key).with_headers(headers or {})))
+            return session.client.call(request.with_key(key).with_headers(headers or {}))
     except InvalidSpec as error:
         if isinstance(spec, dict) and findings(as_document(spec))[0]:
             error.remedy = ""  # you have typed a wrong flag, and `--set` has had its own check

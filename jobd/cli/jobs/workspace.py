@@ -26,10 +26,11 @@ from jobd.client.flow import all_items
 from jobd.client.retry import without_waiting
 
 if TYPE_CHECKING:
+    from jobd.client.json_views import DeletedPathsJson, WorkspaceJson
     from jobd.files.workspaces.local_workspace import LocalWorkspace
 
 _DRY_RUN: Final = {"dry_run": True}
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[WorkspaceJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("FOLDER", lambda item: item["folder"]),
     ("NODE", lambda item: _node_text(item)),
@@ -37,7 +38,7 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("RUNS", lambda item: str(len(item["runs"]))),
     ("USED", lambda item: age(item["used_at"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[WorkspaceJson]] = Layout(
     cells={"USED": cells.relative("used_at")},
     drop=("RUNS", "USED"),
     shorten=("FOLDER",),
@@ -46,7 +47,7 @@ _LAYOUT: Final = Layout(
 )
 
 
-def _node_text(item: dict[str, Any]) -> str:
+def _node_text(item: WorkspaceJson) -> str:
     return f"{item['node']} (removed)" if item["lost"] else item["node"] or ""
 
 
@@ -147,7 +148,7 @@ def _delete_paths(client: Client, workspace_id: str, body: dict[str, Any], *, as
     say_outcome(f"the workspace now takes {size_text(deleted['size_bytes'])}")
 
 
-def _note_paths(deletion: dict[str, Any], verb: str) -> None:
+def _note_paths(deletion: DeletedPathsJson, verb: str) -> None:
     for entry in deletion["paths"]:
         note(f"{verb} {entry['path']} ({size_text(entry['size_bytes'])})")
     if job_id := deletion["uncollected_job"]:
@@ -168,14 +169,14 @@ def _delete_whole(client: Client, workspace_id: str, local: LocalWorkspace, *, a
         local.forget()
 
 
-def _confirm_whole(client: Client, found: dict[str, Any]) -> None:
+def _confirm_whole(client: Client, found: WorkspaceJson) -> None:
     whose = f" of {found['folder']}" if found["folder"] else ""
     place = f" on node {_node_text(found)}" if found["node"] else ""
     note(f"the workspace{whose} {_size_fact(client, found)}{place}")
     click.confirm("Delete it with all of its files?", abort=True, err=True)
 
 
-def _size_fact(client: Client, found: dict[str, Any]) -> str:
+def _size_fact(client: Client, found: WorkspaceJson) -> str:
     if not (found["away"] or found["runs"]):
         with suppress(JobdError), without_waiting():  # its node may not respond
             measure = Ops.delete_workspace_paths(found["id"], body={"paths": []} | _DRY_RUN)

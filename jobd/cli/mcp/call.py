@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cached_property
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from actors import limits
 from jobd.cli.base.client import Client
@@ -20,6 +20,10 @@ from jobd.client.operation import Operation
 from jobd.client.retry import Retry
 from jobd.discovery.choice import Given, discover
 from jobd.files.transfer import in_thread
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import PageJson, SessionJson
+
 
 _T = TypeVar("_T")
 _SENDING_S: Final = 0.5  # of a call's time, kept for its response
@@ -41,16 +45,16 @@ class ToolCall(Session):
         return _CallClient(self)
 
     @cached_property
-    def token(self) -> dict[str, Any]:
+    def token(self) -> SessionJson:
         """The token's name, scopes, grants and expiry."""
-        return dict(self.client.call(Ops.get_session()))
+        return self.client.call(Ops.get_session())
 
     @property
     def is_narrow(self) -> bool:
         """Whether the token has grants instead of scopes."""
         return bool(self.token["only"])
 
-    def items(self, listed: Operation[Any]) -> Iterator[dict[str, Any]]:
+    def items(self, listed: Operation[PageJson[_T]]) -> Iterator[_T]:
         """Yield the items of a list, page by page."""
         while True:
             page = self.client.call(listed)

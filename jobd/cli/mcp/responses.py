@@ -5,14 +5,18 @@ from __future__ import annotations
 import base64
 import json
 from bisect import bisect_right
-from collections.abc import Iterator
-from typing import Any, Final
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from actors import limits
 from actors.errors import InvalidSpec, JobdError, Unauthenticated
 from jobd.cli.base.failure import Failure
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import LogPageJson
+
 
 ROOM_BYTES: Final = limits.MCP_RESPONSE_BYTES - 512  # the rest is for the protocol's envelope
 _HINT_BYTES: Final = 512
@@ -31,7 +35,7 @@ def size_of(value: Any) -> int:
     return len(compact(value).encode(errors="replace"))
 
 
-def brief(view: dict[str, Any], *fields: str) -> dict[str, Any]:
+def brief(view: Mapping[str, Any], *fields: str) -> dict[str, Any]:
     """Return these fields of an API response, or all fields, unless they are empty."""
     shown = {field: view.get(field) for field in fields or view}
     return {k: v for k, v in shown.items() if v is not False and v not in (None, "", [], {})}
@@ -65,16 +69,16 @@ def error_text(failure: JobdError) -> str:
     return bounded(text, "Fix these errors to see any others.")
 
 
-def _lines_of(page: dict[str, Any]) -> Iterator[tuple[int, str]]:
+def _lines_of(page: LogPageJson) -> Iterator[tuple[int, str]]:
     """Yield the numbered lines of a page of a log, without colors."""
     for record in page["items"]:
         text = record.get("text")
         if text is None:
-            text = base64.b64decode(record["base64"]).decode(errors="replace")
+            text = base64.b64decode(record["base64"] or "").decode(errors="replace")
         yield from enumerate(click.unstyle(text).removesuffix("\n").split("\n"), record["seq"])
 
 
-def log_line(page: dict[str, Any], number: int, offset: int) -> str:
+def log_line(page: LogPageJson, number: int, offset: int) -> str:
     """Return one line of a page, from an offset on. Raises Failure."""
     if page.get("expired"):
         return _EXPIRED
@@ -84,7 +88,7 @@ def log_line(page: dict[str, Any], number: int, offset: int) -> str:
     return page_of(found[number], offset)
 
 
-def log_text(title: str, page: dict[str, Any]) -> str:
+def log_text(title: str, page: LogPageJson) -> str:
     """Return the last lines of a page that fit, and say how to get the earlier lines."""
     gaps = [(start, f"[{end - start} lines are lost]") for start, end in page["gaps"]]
     room, before = ROOM_BYTES - _HINT_BYTES, page["next_before"]

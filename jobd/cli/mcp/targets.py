@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Literal, NamedTuple
 
@@ -23,7 +24,7 @@ class Target(NamedTuple):
 
     kind: Literal["job", "run", "step"]
     id: str
-    view: dict[str, Any]
+    view: Mapping[str, Any]
 
     @property
     def is_finished(self) -> bool:
@@ -60,13 +61,18 @@ def find(call: ToolCall, reference: str) -> Target:
         raise Failure(f"there is no job or run {id_} that this token can see")
     graph = call.client.call(Ops.get_run(id_))["graph"]
     step = next((each for each in graph if each["name"] == name), None)
-    if step is None or step["job"]:
-        job_id = step["job"] if step else look_up(call, f"{id_}/{name}")
-        return Target("job", job_id, call.client.call(Ops.get_job(job_id)))
+    if step is None:
+        return _job(call, look_up(call, f"{id_}/{name}"))
+    if step["job"]:
+        return _job(call, step["job"])
     return find(call, step["run"]) if step["run"] else Target("step", id_, step)
 
 
-def job_with_log(call: ToolCall, target: Target) -> dict[str, Any]:
+def _job(call: ToolCall, job_id: str) -> Target:
+    return Target("job", job_id, call.client.call(Ops.get_job(job_id)))
+
+
+def job_with_log(call: ToolCall, target: Target) -> Mapping[str, Any]:
     """Return the job itself. For a run or a map step, return a failed job, or else the newest."""
     if target.kind == "job":
         return target.view
@@ -76,8 +82,8 @@ def job_with_log(call: ToolCall, target: Target) -> dict[str, Any]:
         return job_with_log(call, find(call, f"{target.id}/{failed[0]['name']}"))
     for state in ("failed", None):
         for job in call.items(Ops.list_jobs(run=target.id, state=state)):
-            if step in (None, job["step"].partition("/")[0]):
-                return dict(call.client.call(Ops.get_job(job["id"])))
+            if step in (None, (job["step"] or "").partition("/")[0]):
+                return call.client.call(Ops.get_job(job["id"]))
     raise Failure(
         f"the {target.kind} {step or target.id} has no job of its own, and so no log",
         remedy="get_job shows its state.",
@@ -88,7 +94,7 @@ def described(call: ToolCall, target: Target, task: int = 0) -> dict[str, Any]:
     """Return the state, followed by the fields that may be large. A job's spec is left out."""
     large = {"graph": list(map(brief, target.view.get("graph", ())))}
     large |= {field: target.view.get(field, []) for field in ("outputs", "inputs")}
-    small = target.view | dict.fromkeys((*large, "spec", "revision", "definition"))
+    small = {**target.view, **dict.fromkeys((*large, "spec", "revision", "definition"))}
     shown = {"kind": target.kind, **brief(small), **brief(large)}
     if target.kind == "job" and (target.is_finished or task):
         if target.view["tasks"] > 1:

@@ -4,7 +4,8 @@
 from __future__ import annotations
 
 import time
-from typing import Annotated, Any, Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
@@ -20,6 +21,10 @@ from jobd.cli.mcp.targets import described, find, full_id, job_with_log, spec_of
 from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation, as_it_is, json_body
 from jobd.client.retry import outlasting
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import AcceptedJson
+
 
 _Id = Annotated[str, Meta(description="A job's or run's id, RUN/STEP, or RUN/STEP/INDEX in a map")]
 _Name = Annotated[str, Meta(pattern=f"^{NAME_RE.pattern}$")]
@@ -136,7 +141,9 @@ class Why(Tool):
         target = find(call, self.id)
         is_job = target.kind == "job"
         now = call.client.call(Ops.explain_job(target.id)) if is_job else target.view
-        story = call.client.call(Ops.why_job(target.id) if is_job else Ops.why_run(target.id))
+        story: Mapping[str, Any] = call.client.call(
+            Ops.why_job(target.id) if is_job else Ops.why_run(target.id)
+        )
         parts = "attempts" if is_job else "steps"
         shown = brief(now, "state", "reason", "detail", "needs", "reasons", "nodes")
         shown |= {parts: list(map(brief, story[parts])), **brief(story, "left_out", "chain")}
@@ -187,7 +194,7 @@ class RunJob(Tool):
             )
         # Unlike `jobctl job create`, this must never resolve a spec's files on this machine.
         answer = _submit(call, Ops.submit_job(body=self.spec).reading(as_it_is))
-        accepted = json_body(answer)
+        accepted: AcceptedJson = json_body(answer)
         heeded = [each for each in accepted.get("warnings", ()) if not each.get("ignored")]
         made = brief({"id": accepted["id"], "warnings": heeded})
         if self.spec.get("idempotency") and "Idempotent-Replayed" in answer.headers:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -27,21 +27,25 @@ from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import PipelineJson
+
+
+_COLUMNS: Final[tuple[Column[PipelineJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("STEPS", lambda item: str(item["steps"])),
     ("REVISION", lambda item: str(item["revision"])),
     ("UPDATED", lambda item: age(item["updated_at"])),
     *HEALTH_COLUMNS,
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[PipelineJson], ...]] = (
     ("LABELS", lambda item: ",".join(f"{k}={v}" for k, v in item["labels"].items())),
     ("WARNINGS", lambda item: str(len(item["warnings"]))),
     ("DESCRIPTION", lambda item: " ".join(item.get("description", "").split())),
 )
 # This column comes last in both forms, so that the released columns keep their places.
-_STATE: Final[Column] = ("STATE", lambda item: "paused" if item.get("paused") else "")
-_LAYOUT: Final = Layout(
+_STATE: Final[Column[PipelineJson]] = ("STATE", lambda item: "paused" if item.get("paused") else "")
+_LAYOUT: Final[Layout[PipelineJson]] = Layout(
     cells={
         "UPDATED": cells.relative("updated_at"),
         "HEALTH": health_label,
@@ -74,13 +78,13 @@ def list_(session: Session, limit: int, cursor: str | None, form: str) -> None:
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a pipeline and its spec."""
-    body = readable(form, session.client.call(Ops.get_pipeline(name)))
+    body = session.client.call(Ops.get_pipeline(name))
     own_facts = {
         "Steps": ", ".join(body["spec"].get("jobs", ())),
         "Finally": ", ".join(body["spec"].get("finally", ())),
         "Warnings": body["warnings"],
     }
-    print_definition(session.client, form, f"pipeline/{name}", body, own_facts)
+    print_definition(session.client, form, f"pipeline/{name}", readable(form, body), own_facts)
 
 
 @pipeline.command()

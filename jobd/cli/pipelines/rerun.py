@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -26,7 +26,11 @@ from jobd.cli.pipelines.starting import after_start, stay_with_run
 from jobd.client.endpoints import Ops
 from jobd.client.operation import as_it_is, json_body
 
-_PLAN: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import PlannedStepJson, RunBegunJson
+
+
+_PLAN: Final[tuple[Column[PlannedStepJson], ...]] = (
     ("STEP", lambda step: step["name"]),
     ("ACTION", lambda step: "keep" if step["kept"] else "run"),
     ("REASON", lambda step: step["reason"]),
@@ -78,7 +82,7 @@ def rerun(
         _announce(session.client, old_id, since or "failed")
     chosen = {"from": since, "no_cache": no_cache, "resume": resume, "latest": latest}
     answer = _start(session.client, old_id, {key: item for key, item in chosen.items() if item})
-    begun = json_body(answer)
+    begun: RunBegunJson = json_body(answer)
     run_id = str(begun["run_id"])
     _note_reuse(session.client, old_id, begun)
     stays = wait or follow
@@ -108,7 +112,7 @@ def _start(client: Client, old_id: str, body: dict[str, Any]) -> ApiReply:
     return _start(client, old_id, body | {"from": since, "resume": resume})
 
 
-def _note_reuse(client: Client, old_id: str, begun: dict[str, Any]) -> None:
+def _note_reuse(client: Client, old_id: str, begun: RunBegunJson) -> None:
     """Say what the new run takes from the old run, or can't take."""
     from jobd.client.rerun_notices import warn_of_rerun  # it loads msgspec
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -39,6 +39,10 @@ from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
 from jobd.client.retry import outlasting
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import RunDetailJson, RunJson, RunPageJson, StepJson
+
+
 _EVENTS: Final = "jobd:pipeline:*,jobd:step:*"
 state_option = click.option(
     "--state",
@@ -51,11 +55,11 @@ state_option = click.option(
 )
 
 
-def _state(item: dict[str, Any]) -> str:
+def _state(item: RunJson | StepJson) -> str:
     return coloured(item["state"], COLOURS.get(item["state"]))
 
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[RunJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("PIPELINE", lambda item: item["pipeline"]),
     ("STATE", _state),
@@ -63,13 +67,13 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("REASON", lambda item: item["reason"]),
     ("AGE", lambda item: age(item["created_at"])),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[RunJson], ...]] = (
     ("CAUSE", lambda item: (item["cause"] or {}).get("kind", "")),
     ("PARENT", lambda item: item["parent_run"] or item["of_run"] or ""),
     ("INPUTS", lambda item: item["inputs_summary"]),
     ("DETAIL", lambda item: item["detail"]),
 )
-_OF_STEPS: Final[tuple[Column, ...]] = (
+_OF_STEPS: Final[tuple[Column[StepJson], ...]] = (
     ("STEP", lambda item: item["name"]),
     ("STATE", _state),
     ("REASON", lambda item: item["reason"]),
@@ -103,7 +107,7 @@ def list_(
     print_runs(form, read_list(session.client, Ops.list_runs(**query), form))
 
 
-def print_runs(form: str, body: dict[str, Any]) -> None:
+def print_runs(form: str, body: RunPageJson) -> None:
     """Print a page of runs."""
     print_items(form, body, kind="run", columns=_COLUMNS, wide=_WIDE, layout=RUNS)
 
@@ -115,7 +119,7 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
     sub-run, write RUN/STEP. A name selects the pipeline's newest run.
     """
 
-    def lines(body: dict[str, Any]) -> list[str]:
+    def lines(body: RunDetailJson) -> list[str]:
         if is_screen(form):
             return run_screen(session.client, body)
         fields = {key: value for key, value in body.items() if key not in ("graph", "steps")}
@@ -135,7 +139,9 @@ def show(session: Session, run_id: str, *, watching: bool, form: str) -> None:
         print_one(form, session.client.call(Ops.get_run(run_id)), name=f"run/{run_id}")
 
 
-def _watch(session: Session, run_id: str, form: str, lines: Callable[[Any], list[str]]) -> None:
+def _watch(
+    session: Session, run_id: str, form: str, lines: Callable[[RunDetailJson], list[str]]
+) -> None:
     watch(
         session.client,
         form,
@@ -147,7 +153,7 @@ def _watch(session: Session, run_id: str, form: str, lines: Callable[[Any], list
     )
 
 
-def wait(session: Session, run_id: str, deadline: float | None) -> tuple[dict[str, Any], int]:
+def wait(session: Session, run_id: str, deadline: float | None) -> tuple[RunDetailJson, int]:
     """Wait for runs to finish, and exit with 0 only if they all succeed."""
     with outlasting(deadline_s=deadline or math.inf):
         ended = wait_for_run(session.client, run_id, deadline)
@@ -170,7 +176,7 @@ def graph(session: Session, reference: str, svg: bool, watching: bool) -> None:
         print_lines(_drawn(session.client.call(Ops.get_run(run_id))))
 
 
-def _drawn(body: dict[str, Any]) -> list[str]:
+def _drawn(body: RunDetailJson) -> list[str]:
     if is_screen():
         return graph_screen(body)
     head = f"run/{body['id']} {body['pipeline']} {_state(body)}"
@@ -202,7 +208,7 @@ def cancel(session: Session, targets: list[Target], *, reason: str) -> None:
     """
     for run_id in [each.name for each in targets]:
         body = session.client.call(Ops.cancel_run(run_id, body={"reason": reason}))
-        outcome = body["state"] if body["state"] in ENDED_RUN else "is stopping"
+        outcome: str = body["state"] if body["state"] in ENDED_RUN else "is stopping"
         if outcome in ENDED_RUN and outcome != "cancelled":
             outcome = f"had already finished ({outcome})"
         say_cancelled(f"run/{shown_id(run_id)}", outcome)

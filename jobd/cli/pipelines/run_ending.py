@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Final
 
 from actors.errors import JobdError
 from jobd.cli.base.client import Client
@@ -23,21 +23,17 @@ from jobd.client.endpoints import Ops
 from jobd.client.retry import without_waiting
 from jobd.client.work_notices import shown_notices
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import BroadcastDetailJson, RunDetailJson, StepJson
 
-def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
-    """Print the ending of a run or a broadcast, and return its exit code."""
-    state, id_ = ended["state"], ended["id"]
-    title = f"{ended.get('pipeline') or ended['name']} ({short(id_)})"
-    headline = joined(title, words(state), duration_words(ended), by=" ")
-    warnings = shown_notices(ended)
-    if state in ("succeeded", "succeeded_with_warnings"):
-        write_ending(Ending(state, headline, "", warnings=warnings))
-        return 0
-    cause = ended["detail"] or ended["reason"]
-    ending = Ending(
-        state, joined(headline, cause, by=": "), f"{noun} {id_} {state}: {cause}", warnings=warnings
-    )
-    if state == "failed" and _failed_step(ended):
+_SUCCEEDED: Final = ("succeeded", "succeeded_with_warnings")
+
+
+def end_run(client: Client, ended: RunDetailJson) -> int:
+    """Print the ending of a run, and return its exit code."""
+    id_ = ended["id"]
+    ending = _ending("run", ended["pipeline"], id_, ended)
+    if ended["state"] == "failed" and _failed_step(ended):
         if not would_fail_again(ended):
             choices = retry_choices(ended, hinted_id(client, id_), "To run the failed steps again")
             first, *others = (Advice(f"{purpose}:", command) for purpose, command in choices)
@@ -45,19 +41,43 @@ def end_run(client: Client, ended: dict[str, Any], noun: str = "run") -> int:
         with suppress(JobdError), without_waiting():  # the exit code matters more
             ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))
     write_ending(ending)
-    if state == "cancelled":
+    return _exit_code(ended)
+
+
+def end_broadcast(ended: BroadcastDetailJson) -> int:
+    """Print the ending of a broadcast, and return its exit code."""
+    write_ending(_ending("broadcast", ended["name"], ended["group_id"], ended))
+    return _exit_code(ended)
+
+
+def _ending(noun: str, name: str, id_: str, ended: RunDetailJson | BroadcastDetailJson) -> Ending:
+    state = ended["state"]
+    headline = joined(f"{name} ({short(id_)})", words(state), duration_words(ended), by=" ")
+    warnings = shown_notices(ended)
+    if state in _SUCCEEDED:
+        return Ending(state, headline, "", warnings=warnings)
+    cause = ended["detail"] or ended["reason"]
+    return Ending(
+        state, joined(headline, cause, by=": "), f"{noun} {id_} {state}: {cause}", warnings=warnings
+    )
+
+
+def _exit_code(ended: RunDetailJson | BroadcastDetailJson) -> int:
+    if ended["state"] in _SUCCEEDED:
+        return 0
+    if ended["state"] == "cancelled":
         return CANCELLED
     return OUT_OF_TIME if ended["reason"] == "timeout" else FAILED
 
 
-def _failed_step(run: dict[str, Any]) -> dict[str, Any] | None:
+def _failed_step(run: RunDetailJson) -> StepJson | None:
     """Return the step that has failed first. Later failures may be its consequences."""
     steps = run.get("graph", ())
     failed = [step for step in steps if step["state"] == "failed" and not step["continued"]]
     return min(failed, key=lambda step: step["finished_at"] or "", default=None)
 
 
-def _failure_lines(client: Client, run: dict[str, Any], path: str) -> list[str]:
+def _failure_lines(client: Client, run: RunDetailJson, path: str) -> list[str]:
     """Return the end of the failed step's log, even from a sub-pipeline or an item of a map."""
     if (step := _failed_step(run)) is None:
         return []
@@ -67,7 +87,7 @@ def _failure_lines(client: Client, run: dict[str, Any], path: str) -> list[str]:
                 inner = client.call(Ops.get_run(child["id"]))
                 return _failure_lines(client, inner, f"{path}/{step['name']}")
     for job in client.call(Ops.list_jobs(run=run["id"], state=["failed"]))["items"]:
-        if job["step"].partition("/")[0] == step["name"]:
+        if (job["step"] or "").partition("/")[0] == step["name"]:
             lines = log_excerpt(client, client.call(Ops.get_job(job["id"])))
             title = f"The last lines of {path}/{job['step']} ({shown_id(job['id'])}):"
             return [dim(title, err=True), *lines] if lines else []

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import closing
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.errors import Forbidden
 from jobd.api.base.exchange import ApiReply
@@ -16,6 +16,10 @@ from jobd.cli.jobs.leaving import staying_with
 from jobd.cli.pipelines.run_narrator import RunNarrator
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import EventJson, RunDetailJson, RunJson, StepJson
+
+
 ENDED_RUN: Final = frozenset(("succeeded", "succeeded_with_warnings", "failed", "cancelled"))
 _TYPES: Final = "jobd:pipeline:*,jobd:step:*"
 _STATES: Final = {"completed": "succeeded", "started": "running"}
@@ -23,7 +27,7 @@ _STATES: Final = {"completed": "succeeded", "started": "running"}
 
 def see_run_end(
     client: Client, run_id: str, begun: ApiReply, *, follows: bool, purpose: str
-) -> dict[str, Any]:
+) -> RunDetailJson:
     """Return a run once it has ended; `follows` tells of its steps since `begun`, the answer."""
     with staying_with(run_id, "run"):
         if is_watched():
@@ -41,6 +45,7 @@ def see_run_end(
 def _follow_run(client: Client, run_id: str, *, after: str) -> None:
     """Tell of the steps of a run until it has ended; `after` is a revision before its first."""
     query = {"types": _TYPES, "subject": f"run/{run_id}"}
+    event: EventJson
     for name, _, event in client.stream(Ops.stream_events(**query), after=f"{int(after) - 1}-0"):
         if name == "gap":
             note("jobctl: some of the events are no longer kept")
@@ -59,11 +64,11 @@ def _follow_run(client: Client, run_id: str, *, after: str) -> None:
 
 
 def _poll_run(
-    client: Client, run_id: str, show: Callable[[dict[str, Any], list[dict[str, Any]]], None]
-) -> dict[str, Any]:
+    client: Client, run_id: str, show: Callable[[RunDetailJson, list[StepJson]], None]
+) -> RunDetailJson:
     """Call `show` with a run and its changed steps every second, and return the finished run."""
     states: dict[str, str] = {}
-    run: dict[str, Any] = client.call(Ops.get_run(run_id))
+    run = client.call(Ops.get_run(run_id))
     while True:
         steps = run["graph"]
         changed = [step for step in steps if step["state"] != states.get(step["name"], "pending")]
@@ -75,7 +80,7 @@ def _poll_run(
         run = client.call(Ops.get_run(run_id).waiting(1))
 
 
-def _tell_changes(run: dict[str, Any], changed: list[dict[str, Any]]) -> None:
+def _tell_changes(run: RunJson, changed: list[StepJson]) -> None:
     for step in changed:
         _tell(f"  {step['name']}", step["state"], step["job"] or step["run"] or step["reason"])
     if run["state"] in ENDED_RUN:
@@ -86,7 +91,7 @@ def _tell(subject: str, state: str, about: str = "") -> None:
     note(f"{subject} {state} {about}".rstrip())
 
 
-def wait_for_run(client: Client, run_id: str, deadline: float | None = None) -> dict[str, Any]:
+def wait_for_run(client: Client, run_id: str, deadline: float | None = None) -> RunDetailJson:
     """Return a run once it has ended. Raises Failure at the deadline (monotonic)."""
     read, remedy = Ops.get_run(run_id), f"`jobctl runs get {run_id}` shows its steps."
     return poll(client, read, ENDED_RUN, deadline, what=f"run {run_id}", remedy=remedy)

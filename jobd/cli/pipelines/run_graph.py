@@ -12,12 +12,15 @@ A lane is a vertical line that runs from a step down to the last step that needs
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from jobd.cli.base.drawing.display import coloured
-from jobd.cli.base.drawing.layout import Cell
 from jobd.cli.base.shown import one_line
 from jobd.client.work_notices import shown_notices
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import RunJson, RunStoryJson, StepJson
+
 
 _SIGNS: Final = {
     "succeeded": "✔",
@@ -39,19 +42,19 @@ COLOURS: Final = {
 }
 
 
-def _sign(step: dict[str, Any]) -> str:
+def _sign(step: StepJson) -> str:
     return coloured(_SIGNS[step["state"]], COLOURS.get(step["state"]))
 
 
-def graph_lines(steps: Sequence[dict[str, Any]], sign_of: Cell = _sign) -> list[str]:
+def graph_lines(steps: Sequence[StepJson], sign_of: Callable[[StepJson], str] = _sign) -> list[str]:
     """Return the rows of a graph, `steps` as the API shows them."""
     return list(_rows(_in_order(steps), sign_of))
 
 
-def _in_order(steps: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+def _in_order(steps: Sequence[StepJson]) -> list[StepJson]:
     """Order steps so that each comes behind what it needs, near to it where that is possible."""
     left = {step["name"]: step for step in steps}
-    order: list[dict[str, Any]] = []
+    order: list[StepJson] = []
     while left:
         ready = [step for step in left.values() if not any(n in left for n in step["needs"])]
         if not ready:
@@ -63,7 +66,7 @@ def _in_order(steps: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
     return order
 
 
-def _rows(order: list[dict[str, Any]], sign_of: Cell) -> Iterator[str]:
+def _rows(order: list[StepJson], sign_of: Callable[[StepJson], str]) -> Iterator[str]:
     waiting = {
         step["name"]: {other["name"] for other in order if step["name"] in other["needs"]}
         for step in order
@@ -116,7 +119,7 @@ def _corner(column: int, own: int, *, ends: bool) -> str:
 _EXPLAINED: Final = ("failed", "omitted", "skipped", "waiting", "running")
 
 
-def _label(step: dict[str, Any]) -> str:
+def _label(step: StepJson) -> str:
     words: list[str] = [step["name"]]
     items: dict[str, int] | None = step["items"]
     if items is not None:
@@ -138,12 +141,12 @@ def _label(step: dict[str, Any]) -> str:
     return " ".join(words)
 
 
-def warning_lines(run: dict[str, Any]) -> list[str]:
+def warning_lines(run: RunJson | RunStoryJson) -> list[str]:
     """Return a line for each notice of a run, for a pipe."""
     return [f"warning: {one_line(notice.line)}" for notice in shown_notices(run)]
 
 
-def gate_note(step: dict[str, Any]) -> str:
+def gate_note(step: StepJson) -> str:
     """Return who decided a gate and their comment or, until then, its description."""
     if step["state"] == "waiting":
         return "" if step.get("waits_for") else " ".join(step.get("description", "").split())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import nullcontext
-from typing import Any
+from typing import TYPE_CHECKING
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.output import note
@@ -15,6 +15,9 @@ from jobd.cli.pipelines.run_follow import ENDED_RUN
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 from jobd.files.transfer import overlapped
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, RunJson
 
 
 def logs(
@@ -43,7 +46,7 @@ def logs(
 def _jobs(client: Client, run_id: str, path: str) -> Iterator[tuple[str, str]]:
     """Yield the id and the path of each job in a run and its sub-runs."""
 
-    def members(of_run: str) -> tuple[list[Any], list[Any]]:
+    def members(of_run: str) -> tuple[list[JobJson], list[RunJson]]:
         jobs = client.run(all_items(Ops.list_jobs(run=of_run, limit=500)))
         return jobs, client.run(all_items(Ops.list_runs(of_run=of_run, limit=500)))
 

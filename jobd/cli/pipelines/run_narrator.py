@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing.display import legible
@@ -14,6 +14,10 @@ from jobd.cli.base.remarks import remark
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.status_line import StatusLine
 from jobd.cli.pipelines.run_graph import gate_note
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import RunDetailJson, StepJson
+
 
 _ACTIVE: Final = ("running", "waiting")
 
@@ -28,7 +32,7 @@ class RunNarrator:
         self._lists_steps = lists_steps
         self._has_shown_start = False
 
-    def show(self, run: dict[str, Any], changed: list[dict[str, Any]]) -> None:
+    def show(self, run: RunDetailJson, changed: list[StepJson]) -> None:
         """Print the steps that have changed, and redraw the status line."""
         if not self._has_shown_start:
             self._has_shown_start = True
@@ -49,18 +53,18 @@ class RunNarrator:
             self.line.show(f"  {joined(*active) or words(run['state'])}")
 
 
-def _activity(step: dict[str, Any]) -> str:
+def _activity(step: StepJson) -> str:
     if step["state"] == "waiting":
         return f"{step['name']} is waiting"
     return f"{step['name']} is running ({joined(_items(step), took(step))})"
 
 
-def _items(step: dict[str, Any]) -> str:
+def _items(step: StepJson) -> str:
     items = step["items"]
     return f"{items.get('succeeded', 0):,} of {items['total']:,} items" if items else ""
 
 
-def _result(step: dict[str, Any]) -> str:
+def _result(step: StepJson) -> str:
     if step["reused"]:
         return "reused from the earlier run"
     if step["reason"] == "cached":

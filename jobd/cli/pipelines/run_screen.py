@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.drawing import cells
@@ -33,25 +33,26 @@ from jobd.cli.base.drawing.words import (
 from jobd.cli.base.ending import retry_choices, would_fail_again
 from jobd.cli.base.job_text import other_date, run_state, starter_text
 from jobd.cli.base.output import age
-from jobd.cli.base.screen_reads import if_available, last_lines, usable_id
+from jobd.cli.base.screen_reads import available_items, if_available, last_lines, usable_id
 from jobd.cli.pipelines.run_graph import gate_note, graph_lines
 from jobd.client.endpoints import Ops
 from jobd.client.work_notices import shown_notices
 
-_Item = dict[str, Any]
+if TYPE_CHECKING:
+    from jobd.client.json_views import RunDetailJson, RunJson, StepJson
 
 
-def steps_done(run: _Item) -> str:
+def steps_done(run: RunJson) -> str:
     """Return how many of a run's steps have succeeded, such as `2/3`."""
     return f"{run['steps'].get('succeeded', 0)}/{sum(run['steps'].values())}"
 
 
-def _step_state(step: _Item) -> str:
+def _step_state(step: StepJson) -> str:
     is_asking = step["state"] == "waiting" and not step.get("waits_for")
     return "needs_approval" if is_asking else step["state"]
 
 
-def _step_detail(step: _Item) -> str:
+def _step_detail(step: StepJson) -> str:
     notes = [gate_note(step) or step["detail"] or step.get("waits_for")]
     items = step["items"]
     has_own_count = step["detail"] and step["state"] in ("succeeded", "failed")
@@ -66,7 +67,7 @@ def _step_detail(step: _Item) -> str:
     return joined(*notes)
 
 
-RUNS: Final = Layout(
+RUNS: Final[Layout[RunJson]] = Layout(
     columns=(
         ("ID", cells.short_id()),
         ("PIPELINE", cells.text("pipeline")),
@@ -83,7 +84,7 @@ RUNS: Final = Layout(
     empty="No runs were found.",
     create="jobctl start PIPELINE",
 )
-_STEPS: Final = Layout(
+_STEPS: Final[Layout[StepJson]] = Layout(
     columns=(
         ("STEP", cells.text("name")),
         ("STATE", lambda step: state_label(_step_state(step))),
@@ -96,18 +97,18 @@ _STEPS: Final = Layout(
 )
 
 
-def latest_rerun(client: Client, run: _Item) -> _Item | None:
+def latest_rerun(client: Client, run: RunJson) -> RunJson | None:
     """Return the newest rerun of an unsuccessful run, following reruns that have failed too."""
     latest = None
     while run["state"] in ("failed", "cancelled"):
-        reruns = if_available(client, Ops.list_runs(parent_run=run["id"], limit=1)).get("items")
+        reruns = available_items(client, Ops.list_runs(parent_run=run["id"], limit=1))
         if not reruns:
             break
         latest = run = reruns[0]
     return latest
 
 
-def run_screen(client: Client, run: _Item) -> list[str]:
+def run_screen(client: Client, run: RunDetailJson) -> list[str]:
     """Return a run's summary, the end of its failed step's log, and its steps."""
     rerun = latest_rerun(client, run)
     return sections(
@@ -136,21 +137,21 @@ def run_screen(client: Client, run: _Item) -> list[str]:
     )
 
 
-def graph_screen(run: _Item) -> list[str]:
+def graph_screen(run: RunDetailJson) -> list[str]:
     """Return a run's summary and its graph."""
     rows = graph_lines(run["graph"], lambda step: mark(_step_state(step)))
     graph = [shortened(row, screen_width()) for row in rows]
     return sections(_heading(run), graph, warnings(notice.line for notice in shown_notices(run)))
 
 
-def _heading(run: _Item) -> list[str]:
+def _heading(run: RunJson) -> list[str]:
     gates = [joined(gate["step"], gate["description"], by=": ") for gate in run.get("gates", ())]
     causes = [cause for cause in (run["detail"], *gates) if cause]
     first = summary(run_state(run), run["pipeline"], f"({short(run['id'])}) {_standing(run)}")
     return [*first, *prose(f"  {cause}" for cause in causes)]
 
 
-def _standing(run: _Item) -> str:
+def _standing(run: RunJson) -> str:
     state, duration = run_state(run), took(run)
     if run["finished_at"]:
         verb = "was cancelled" if state == "cancelled" else words(state)
@@ -162,7 +163,7 @@ def _standing(run: _Item) -> str:
     return f"has been running for {duration}" if duration else f"is {state}"
 
 
-def _failed_log(client: Client, run: _Item) -> list[str]:
+def _failed_log(client: Client, run: RunDetailJson) -> list[str]:
     for step in run["graph"]:
         if step["state"] == "failed" and step["job"] and not step["continued"]:
             job = if_available(client, Ops.get_job(step["job"]))
@@ -170,7 +171,7 @@ def _failed_log(client: Client, run: _Item) -> list[str]:
     return []
 
 
-def _next_step(client: Client, run: _Item) -> list[str]:
+def _next_step(client: Client, run: RunJson) -> list[str]:
     run_id = usable_id(client, run["id"])
     if run_state(run) == "needs_approval":
         return next_step("To approve", f"jobctl runs approve {run_id}/{run['gates'][0]['step']}")

@@ -10,7 +10,7 @@ import itertools
 import json
 import re
 import time
-from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from functools import lru_cache
 from graphlib import CycleError, TopologicalSorter
@@ -76,7 +76,7 @@ class Document(NamedTuple):
         """The folder at which the document's relative paths begin."""
         return Path(self.file).absolute().parent
 
-    def placed_in_file(self, found: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
+    def placed_in_file(self, found: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
         """Return a node's problems or warnings with their positions in the file."""
         from actors.core.spec.document import read_document
         from actors.core.spec.form import AS_WRITTEN
@@ -87,11 +87,11 @@ class Document(NamedTuple):
         reading = read_document(self.original, self.file, AS_WRITTEN).reading
         paths = {format_path(path): path for path in reading.offsets()}
 
-        def placed(each: dict[str, Any]) -> dict[str, Any]:
+        def placed(each: Mapping[str, Any]) -> Mapping[str, Any]:
             if each["line"] and each["path"] in paths:
                 line, column = reading.place(paths[each["path"]])
-                return each | {"line": line, "column": column}
-            return each | {"line": 0}
+                return {**each, "line": line, "column": column}
+            return {**each, "line": 0}
 
         return list(map(placed, found))
 

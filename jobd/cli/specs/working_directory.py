@@ -17,7 +17,7 @@ import shlex
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.supervisor.volume import is_name, volumes_of
 from actors.errors import InvalidSpec, JobdError, TooLarge
@@ -44,6 +44,10 @@ from jobd.client.endpoints import Ops
 from jobd.discovery import local_nodes, node_in
 from jobd.files.spec_values import default_warnings
 from jobd.notices import report_once
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import NodeJson
+
 
 # Signs that a document may name a path of this machine.
 _LOCAL: Final = (
@@ -269,7 +273,7 @@ def _instead_of_local(source: Path, target: str) -> str:
     return ""
 
 
-def _nodes_here(session: Session) -> Iterator[dict[str, Any]]:
+def _nodes_here(session: Session) -> Iterator[NodeJson]:
     """Yield the nodes of the cluster that run on this machine, as far as their notes can be read.
 
     A URL proves nothing: one of this machine may be a tunnel to another.

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, cast
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import CONFLICT, Failure
@@ -13,6 +14,9 @@ from jobd.cli.verbs.started import NewWork, Started
 from jobd.client.endpoints import Ops
 from jobd.client.retry import outlasting
 from jobd.client.started_files import compare_redriven
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import BatchJson, JobJson
 
 
 def start_redrive(client: Client, topic: str, group: str) -> int:
@@ -32,15 +36,16 @@ def see_redrive_end(client: Client, topic: str, group: str, *, follow: bool) -> 
         return 0
     started = Started.by(client, "trigger", trigger)
     source, work = started.definition["stream"]["dead_letters"], NewWork(started)
-    before = client.find(Ops.get_topic(source)) or {"partitions": []}
-    ends = {each["partition"]: each["end"] or 0 for each in before["partitions"]}
+    before = client.find(Ops.get_topic(source))
+    ends = {each["partition"]: each["end"] or 0 for each in before["partitions"]} if before else {}
     if not start_redrive(client, topic, group):
         return 0
 
     def is_over() -> bool:
         cursors = client.call(Ops.get_group(source, group))["partitions"]
         left = [each for each in cursors if each["offset"] < ends.get(each["partition"], 0)]
-        is_paused = client.call(Ops.get_trigger(trigger))["stream"]["paused"]
+        stream = client.call(Ops.get_trigger(trigger))["stream"]
+        is_paused = stream and stream["paused"]
         if left and all((is_paused or each["paused"]) and not each["job"] for each in left):
             raise Failure(
                 f"the redrive can't go on: {left[0]['paused'] or 'the trigger is paused'}",
@@ -49,9 +54,9 @@ def see_redrive_end(client: Client, topic: str, group: str, *, follow: bool) -> 
             )
         return not left
 
-    failed: list[tuple[dict[str, Any], int]] = []
+    failed: list[tuple[BatchJson, int]] = []
     with outlasting():
-        for job in work.until(is_over):
+        for job in cast("Iterator[JobJson]", work.until(is_over)):  # a stream starts no runs
             if (batch := job["batch"]) and batch["topic"] == source:
                 # A failed batch is divided, and then the jobs for its parts decide.
                 failed = [each for each in failed if not _overlap(each[0], batch)]
@@ -60,6 +65,6 @@ def see_redrive_end(client: Client, topic: str, group: str, *, follow: bool) -> 
     return failed[0][1] if failed else 0
 
 
-def _overlap(one: dict[str, Any], other: dict[str, Any]) -> bool:
+def _overlap(one: BatchJson, other: BatchJson) -> bool:
     shared = range(max(one["offset"], other["offset"]), min(one["end"], other["end"]))
     return bool(shared) and one["partition"] == other["partition"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import islice
 from typing import IO, TYPE_CHECKING, Any, Final
@@ -35,6 +35,7 @@ from jobd.cli.base.output import (
     print_lines,
     print_one,
     warn,
+    without,
 )
 from jobd.cli.base.remarks import say_changed, say_done
 from jobd.cli.base.session import Session, pass_session
@@ -51,14 +52,16 @@ from jobd.client.operation import as_it_is
 if TYPE_CHECKING:
     import msgspec
 
+    from jobd.client.json_views import PartitionJson, TopicJson, TopicSettingsJson
+
 _Lose = Callable[[int, int, int], None]  # takes a partition, an offset, and its present start
 
 
 _PARTITION: Final = click.IntRange(0, limits.TOPIC_PARTITIONS - 1)
 
 
-def _retention(item: dict[str, Any]) -> str:
-    ms, size_bytes = item["retention_ms"], item["retention_bytes"]
+def _retention(item: TopicSettingsJson) -> str:
+    ms, size_bytes = item["retention_ms"] or 0, item["retention_bytes"]
     forms = (f"{ms // size}{unit}" for unit, size in UNIT_MS.items() if not ms % size)
     parts = [next(forms)] if ms else []
     parts += [f"{size_bytes}B"] if size_bytes else []
@@ -67,17 +70,17 @@ def _retention(item: dict[str, Any]) -> str:
     return ",".join(parts) or "unlimited"
 
 
-def _trouble(item: dict[str, Any]) -> str:
-    kinds = ("unavailable", "damaged", "lagging")
+def _trouble(item: TopicJson) -> str:
+    kinds: Final = ("unavailable", "damaged", "lagging")
     return ", ".join(f"{item[kind]} {kind}" for kind in kinds if item.get(kind))
 
 
-def _count(item: dict[str, Any]) -> str:
+def _count(item: TopicJson) -> str:
     trouble = _trouble(item)
     return f"{item['partition_count']} ({trouble})" if trouble else str(item["partition_count"])
 
 
-_TOPICS: Final[tuple[Column, ...]] = (
+_TOPICS: Final[tuple[Column[TopicJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("PARTITIONS", _count),
     number_column("RECORDS", "records"),
@@ -85,7 +88,7 @@ _TOPICS: Final[tuple[Column, ...]] = (
     ("RETENTION", _retention),
     ("AGE", lambda item: age(item["created_at"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[Mapping[str, Any]]] = Layout(
     cells={"BYTES": cells.size()},
     titles={"BYTES": "SIZE"},
     drop=("AGE", "RETENTION", "BYTES"),
@@ -150,7 +153,7 @@ def list_topics(session: Session, prefix: str, limit: int, cursor: str | None, f
     print_items(form, body, kind="stream", columns=_TOPICS, layout=_LAYOUT, key="name")
 
 
-def _heading(topic: dict[str, Any]) -> list[str]:
+def _heading(topic: TopicJson) -> list[str]:
     state = "degraded" if _trouble(topic) else "ok"
     contents = count(topic["partition_count"], "partition")
     if topic["records"] is not None:
@@ -175,7 +178,7 @@ def show(session: Session, topic: str, *, form: str) -> None:
     def named(nodes: Sequence[str]) -> str:
         return ",".join(names.get(node, node) for node in nodes)
 
-    columns: list[Column] = [
+    columns: list[Column[PartitionJson]] = [
         number_column("PARTITION", "partition"),
         ("OWNER", lambda item: named([item["owner"]])),
         ("COPIES", lambda item: named(item["copies"])),
@@ -183,27 +186,29 @@ def show(session: Session, topic: str, *, form: str) -> None:
         *[number_column(field.upper(), field) for field in ("start", "end", "records")],
         number_column("BYTES", "size_bytes"),
     ]
-    partitions = body.pop("partitions")
+    partitions = body["partitions"]
 
-    def ends(item: dict[str, Any]) -> str:
+    def ends(item: PartitionJson) -> str:
         known = item["replica_ends"]
         return ",".join(f"{named([n])}={known.get(n, '?')}" for n in item["copies"] if known)
 
     if is_screen(form) and any(map(_has_lagging_replica, partitions)):
         columns.append(("REPLICA ENDS", ends))
-    heading = _heading(body) if is_screen(form) else field_lines(form, body)
+    heading = _heading(body) if is_screen(form) else field_lines(form, without(body, "partitions"))
     layout = _LAYOUT._replace(drop=("COPIES", "START", "END"), shorten=("COPIES", "IN SYNC"))
     print_lines([*heading, "", *item_lines(form, columns, partitions, layout)])
     _warn_of_damage(partitions, names, is_compacted=body["compact"])
 
 
-def _has_lagging_replica(partition: dict[str, Any]) -> bool:
-    ends = partition.get("replica_ends", {})
-    return bool(ends) and any(ends.get(node, -1) < partition["end"] for node in partition["copies"])
+def _has_lagging_replica(partition: PartitionJson) -> bool:
+    ends, end = partition.get("replica_ends"), partition["end"]
+    if not ends or end is None:
+        return False
+    return any(ends.get(node, -1) < end for node in partition["copies"])
 
 
 def _warn_of_damage(
-    partitions: Sequence[dict[str, Any]], names: dict[str, str], *, is_compacted: bool
+    partitions: Sequence[PartitionJson], names: dict[str, str], *, is_compacted: bool
 ) -> None:
     from actors.core.topic.damage import offsets_text
 

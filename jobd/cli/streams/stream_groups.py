@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Mapping
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -28,6 +29,7 @@ from jobd.cli.base.output import (
     print_items,
     print_lines,
     print_one,
+    without,
 )
 from jobd.cli.base.remarks import say_done
 from jobd.cli.base.session import Session, pass_session
@@ -35,51 +37,57 @@ from jobd.cli.base.whole_lists import read_list
 from jobd.client.endpoints import Ops
 from jobd.client.left_records import backlog_of
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import CursorJson, GroupJson, GroupMemberJson, GroupMovedJson
+
+
 _OFFSETS: Final = re.compile(r"[0-9]{1,3}=[0-9]{1,16}(,[0-9]{1,3}=[0-9]{1,16})*")
 _DRY_RUN: Final = click.option(
     "--dry-run", is_flag=True, help="Show what would change without changing it."
 )
 
 
-def _listed(title: str, field: str) -> Column:
+def _listed(title: str, field: str) -> Column[Mapping[str, Any]]:
     return title, lambda item: ",".join(map(str, item[field]))
 
 
-_LAG: Final[tuple[Column, ...]] = (
+_LAG: Final[tuple[Column[CursorJson | GroupJson], ...]] = (
     number_column("LAG", "lag_records"),
     ("BEHIND", lambda item: f"{item['lag_seconds']:.1f}s" if item["lag_records"] else ""),
     ("EXPIRED", lambda item: str(item["expired"] or "")),
 )
-_GROUPS: Final[tuple[Column, ...]] = (
+_GROUPS: Final[tuple[Column[GroupJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("KIND", lambda item: item["kind"]),
     ("STATE", lambda item: item["state"]),
     number_column("MEMBERS", "member_count"),
     *_LAG,
 )
-_GROUPS_LAYOUT: Final = Layout(
+_GROUPS_LAYOUT: Final[Layout[GroupJson]] = Layout(
     cells={"STATE": cells.state()},
     drop=("KIND", "MEMBERS", "BEHIND"),
     empty="The topic has no groups.",
     create="jobctl stream consume TOPIC --group NAME",
 )
-_CURSORS: Final[tuple[Column, ...]] = (
+_CURSORS: Final[tuple[Column[CursorJson], ...]] = (
     *[number_column(field.upper(), field) for field in ("partition", "offset", "end")],
     *_LAG,
     ("READ BY", lambda item: item["member"] or item["job"] or item["paused"]),
 )
-_CURSORS_LAYOUT: Final = Layout(
+_CURSORS_LAYOUT: Final[Layout[CursorJson]] = Layout(
     cells={"READ BY": lambda item: item["member"] or short(item["job"]) or item["paused"]},
     drop=("END", "BEHIND"),
     shorten=("READ BY",),
 )
-_MEMBERS: Final[tuple[Column, ...]] = (
+_MEMBERS: Final[tuple[Column[GroupMemberJson], ...]] = (
     ("MEMBER", lambda item: item["id"]),
     _listed("PARTITIONS", "partitions"),
     _listed("GIVING UP", "giving_up"),
     _listed("WAITING FOR", "waiting_for"),
 )
-_MEMBERS_LAYOUT: Final = Layout(shorten=("PARTITIONS", "GIVING UP", "WAITING FOR"))
+_MEMBERS_LAYOUT: Final[Layout[GroupMemberJson]] = Layout(
+    shorten=("PARTITIONS", "GIVING UP", "WAITING FOR")
+)
 _MOVES: Final = [number_column(field.upper(), field) for field in ("partition", "before", "after")]
 
 
@@ -98,10 +106,10 @@ def groups(
     With GROUP, show that group and its partitions.
     """
     if group is None:
-        body = read_list(session.client, Ops.list_groups(topic, limit=limit, cursor=cursor), form)
+        page = read_list(session.client, Ops.list_groups(topic, limit=limit, cursor=cursor), form)
         print_items(
             form,
-            body,
+            page,
             kind=f"stream/{topic}/group",
             columns=_GROUPS,
             layout=_GROUPS_LAYOUT,
@@ -112,14 +120,15 @@ def groups(
     if form not in ("table", "wide"):
         print_one(form, body, name=f"stream/{topic}/group/{group}")
         return
-    partitions, members = body.pop("partitions"), body.pop("members")
-    heading = _heading(body) if is_screen(form) else field_lines(form, body)
+    partitions, members = body["partitions"], body["members"]
+    fields = without(body, "partitions", "members")
+    heading = _heading(body) if is_screen(form) else field_lines(form, fields)
     print_lines([*heading, "", *item_lines(form, _CURSORS, partitions, _CURSORS_LAYOUT)])
     if members:
         print_lines(["", *item_lines(form, _MEMBERS, members, _MEMBERS_LAYOUT)])
 
 
-def _heading(group: dict[str, Any]) -> list[str]:
+def _heading(group: GroupJson) -> list[str]:
     text = f"is {words(group['state'])}"
     if group["lag_records"] is not None:
         text += f", and has {count(group['lag_records'], 'record')} left to read"
@@ -216,7 +225,7 @@ def _start_of(text: str) -> str | dict[str, int]:
     return datetime.fromtimestamp(max(0, time.time() - ago_ms / 1000), UTC).isoformat()
 
 
-def _print_moves(form: str, topic: str, group: str, body: dict[str, Any]) -> None:
+def _print_moves(form: str, topic: str, group: str, body: GroupMovedJson) -> None:
     if form in ("table", "wide"):
         print_lines(item_lines(form, _MOVES, body["partitions"]))
     else:

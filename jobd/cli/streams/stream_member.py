@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
@@ -23,6 +23,11 @@ from jobd.cli.base.output import note, warn
 from jobd.client.endpoints import Endpoint, Ops
 from jobd.client.lost_data import removed_records
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import GroupDetailJson, ShareJson
+
+
+T = TypeVar("T")
 _HEARTBEAT_S: Final = 3.0  # a third of the default lease
 _IDLE_S: Final = 0.25  # between two looks while there is nothing to print
 
@@ -49,7 +54,7 @@ class _Member:
             with suppress(JobdError):  # then its lease expires
                 self._client.call(Ops.leave_group(*self._member))
 
-    def shares(self) -> list[dict[str, int]]:
+    def shares(self) -> list[ShareJson]:
         """Give up what is no longer assigned, and return the rest with its committed offsets."""
         while True:
             try:
@@ -58,8 +63,7 @@ class _Member:
                 self._join()
                 continue
             if assignment["generation"] == self._generation:
-                shares: list[dict[str, int]] = assignment["partitions"]
-                return shares
+                return assignment["partitions"]
             self._generation = assignment["generation"]
 
     def commit(self, number: int, offset: int) -> None:
@@ -78,7 +82,7 @@ class _Member:
             with suppress(JobdError):  # `shares` meets the same
                 self._send(Ops.send_heartbeat)
 
-    def _send(self, endpoint: Endpoint, **body: Any) -> Any:
+    def _send(self, endpoint: Endpoint[T], **body: Any) -> T:
         body["generation"] = self._generation
         return self._client.persist(endpoint(*self._member, body=body))
 
@@ -125,7 +129,7 @@ def consume_in_group(
                 time.sleep(_IDLE_S)
 
 
-def _has_all(shown: dict[str, Any], id_: str, shares: list[dict[str, int]]) -> bool:
+def _has_all(shown: GroupDetailJson, id_: str, shares: list[ShareJson]) -> bool:
     """Return whether a member has all partitions that it is to have."""
     held = [share["partition"] for share in shares]
     mine = [member for member in shown["members"] if member["id"] == id_]

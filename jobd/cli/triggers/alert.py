@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -25,7 +25,11 @@ from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import HookDetailJson, HookJson
+
+
+_COLUMNS: Final[tuple[Column[HookJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("PENDING", lambda item: str(item["pending"])),
     ("LAST", last_delivery),
@@ -127,7 +131,7 @@ def delete_alert(session: Session, name: str) -> None:
     delete_hook(session, _find(session.current, name))
 
 
-def _find(client: Client, name: str) -> dict[str, Any]:
+def _find(client: Client, name: str) -> HookDetailJson:
     found = client.find(Ops.get_hook(name))
     if found is None or found["format"] != "alert":
         remedy = "`jobctl alert list` lists the alerts."

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from actors.errors import Forbidden
 from jobd.cli.base.client import Client
@@ -25,6 +25,9 @@ from jobd.client.endpoints import Ops
 from jobd.client.operation import Operation
 from jobd.client.retry import outlasting
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import BackfilledJson, BackfillWorkJson
+
 
 def backfill_input(client: Client, name: str, inputs: Sequence[str]) -> dict[str, Any]:
     """Return the key that --input gives the request for a backfill."""
@@ -37,9 +40,9 @@ def backfill_input(client: Client, name: str, inputs: Sequence[str]) -> dict[str
     return {"input": run_inputs(client, name, inputs)}
 
 
-def start_backfill(client: Client, name: str, request: Operation[Any]) -> dict[str, Any]:
+def start_backfill(client: Client, name: str, request: Operation[BackfilledJson]) -> BackfilledJson:
     """Send the request for a backfill, and say how much work that starts."""
-    made: dict[str, Any] = client.call(request)
+    made = client.call(request)
     if runs := made["runs"]:
         note(
             f"jobctl: the backfill starts {count(runs, 'run')}; "
@@ -56,7 +59,7 @@ def show(session: Session, backfill_id: str, *, form: str) -> None:
     print_one(form, work, name=f"backfill/{backfill_id}", screen=_screen)
 
 
-def _screen(work: dict[str, Any]) -> list[str]:
+def _screen(work: BackfillWorkJson) -> list[str]:
     rows = {
         "Unfinished": count(work["unfinished"], "run"),
         "Not started": count(work["remaining"], "run"),
@@ -78,7 +81,9 @@ def cancel(session: Session, targets: list[Target]) -> None:
         )
 
 
-def see_backfill_end(client: Client, name: str, request: Operation[Any], *, follow: bool) -> int:
+def see_backfill_end(
+    client: Client, name: str, request: Operation[BackfilledJson], *, follow: bool
+) -> int:
     """Start a backfill, and return the exit code of its first time that didn't succeed.
 
     Work doesn't name its backfill, so that of a simultaneous backfill of the schedule counts too.
@@ -102,15 +107,15 @@ def see_backfill_end(client: Client, name: str, request: Operation[Any], *, foll
 
     with outlasting():
         for item in work.until(is_over):
-            if item["cause"]["kind"] == "backfill":
-                code = _see_end(client, started.kind, item, follow=follow)
-                codes[item["cause"]["id"]] = codes.get(item["cause"]["id"]) or code
+            if (cause := item["cause"]) and cause["kind"] == "backfill":
+                code = _see_end(client, started.kind, item["id"], cause["id"], follow=follow)
+                codes[cause["id"]] = codes.get(cause["id"]) or code
     return next((codes[day] for day in sorted(codes) if codes[day]), 0)
 
 
-def _see_end(client: Client, kind: str, item: dict[str, Any], *, follow: bool) -> int:
+def _see_end(client: Client, kind: str, id_: str, day: str, *, follow: bool) -> int:
     if follow:
-        note(f"==> {item['cause']['id']} ({kind}/{shown_id(item['id'])}) <==")
+        note(f"==> {day} ({kind}/{shown_id(id_)}) <==")
     if kind == "job":
-        return stay_with_job(client, item["id"], follow=follow)
-    return end_run(client, wait_for_run(client, item["id"]))
+        return stay_with_job(client, id_, follow=follow)
+    return end_run(client, wait_for_run(client, id_))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -33,20 +33,24 @@ from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import DeliveryJson, HookDetailJson, HookJson
+
+
 _POLL_S: Final = 0.25
 
 
-def last_delivery(item: dict[str, Any]) -> str:
+def last_delivery(item: HookJson) -> str:
     """Return when a hook last acted, and why that failed if it did."""
     failure = item.get("failure")
     return age(item["last_at"]) + (f" (failed: {failure})" if failure else "")
 
 
-def _pending(item: dict[str, Any]) -> str:
+def _pending(item: HookJson) -> str:
     return str(item["pending"]) + (f" ({item['waits']})" if item.get("waits") else "")
 
 
-_HOOKS: Final[tuple[Column, ...]] = (
+_HOOKS: Final[tuple[Column[HookJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("ON", lambda item: ",".join(item["event"]["types"]) or "health"),
     ("DOES", lambda item: item["url"] or item["starts"] or "sends to a secret URL"),
@@ -55,7 +59,7 @@ _HOOKS: Final[tuple[Column, ...]] = (
     ("DISABLED", lambda item: item["disabled"]),
     HEALTH_COLUMN,
 )
-_DELIVERIES: Final[tuple[Column, ...]] = (
+_DELIVERIES: Final[tuple[Column[DeliveryJson], ...]] = (
     ("ID", lambda item: item["id"]),
     ("EVENT", lambda item: item["event_type"]),
     ("STATE", lambda item: item["state"]),
@@ -64,7 +68,7 @@ _DELIVERIES: Final[tuple[Column, ...]] = (
     ("AGE", lambda item: age(item["created_at"])),
     ("DETAIL", lambda item: item["detail"]),
 )
-_DELIVERIES_LAYOUT: Final = Layout(
+_DELIVERIES_LAYOUT: Final[Layout[DeliveryJson]] = Layout(
     cells={"STATE": cells.state()},
     drop=("STATUS", "ATTEMPTS", "EVENT"),
     shorten=("DETAIL",),
@@ -91,14 +95,14 @@ def show(session: Session, name: str, *, form: str) -> None:
         print_one(form, readable(form, body), name=f"hook/{name}")
 
 
-def has_own_secret(found: dict[str, Any]) -> bool:
+def has_own_secret(found: HookDetailJson) -> bool:
     """Return whether a hook is an alert such as `jobctl alert add` creates."""
     return bool(
         (found["spec"].get("alert") or {}).get("to") == {"secret": own_secret(found["name"])}
     )
 
 
-def delete_hook(session: Session, found: dict[str, Any], if_match: int | None = None) -> None:
+def delete_hook(session: Session, found: HookDetailJson, if_match: int | None = None) -> None:
     """Delete a hook, and say what has become of an alert's own secret."""
     client, name = session.client, found["name"]
     client.call(Ops.delete_hook(name).only_if(if_match))

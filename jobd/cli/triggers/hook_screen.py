@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from jobd.cli.base.drawing import cells
 from jobd.cli.base.drawing.details import facts, next_step, paragraph, sections, summary, warnings
@@ -11,27 +11,30 @@ from jobd.cli.base.drawing.values import value_text
 from jobd.cli.base.drawing.words import relative, state_label
 from jobd.cli.base.output import warning_lines
 
-
-def _problem(hook: dict[str, Any]) -> str:
-    health = hook.get("health") or {}
-    return hook["disabled"] or hook.get("failure") or health.get("problem") or ""
+if TYPE_CHECKING:
+    from jobd.client.json_views import HookDetailJson, HookJson
 
 
-def _state(hook: dict[str, Any]) -> str:
+def _problem(hook: HookJson) -> str:
+    health = hook.get("health")
+    return hook["disabled"] or hook.get("failure") or (health["problem"] if health else None) or ""
+
+
+def _state(hook: HookJson) -> str:
     if hook["disabled"]:
         return "disabled"
     return "failing" if _problem(hook) else "active"
 
 
-def _events(hook: dict[str, Any]) -> str:
+def _events(hook: HookJson) -> str:
     return ", ".join(hook["event"]["types"]) or "failures and recoveries"
 
 
-def _detail(hook: dict[str, Any]) -> str:
+def _detail(hook: HookJson) -> str:
     return _problem(hook) or hook.get("waits") or ""
 
 
-HOOKS: Final = Layout(
+HOOKS: Final[Layout[HookJson]] = Layout(
     columns=(
         ("NAME", cells.text("name")),
         ("STATE", lambda hook: state_label(_state(hook))),
@@ -51,7 +54,7 @@ ALERTS: Final = HOOKS._replace(
 )
 
 
-def hook_screen(hook: dict[str, Any]) -> list[str]:
+def hook_screen(hook: HookDetailJson) -> list[str]:
     """Return the state and the settings of a hook or an alert."""
     name, state = hook["name"], _state(hook)
     deliveries = next_step("To see its deliveries", f"jobctl hook deliveries {name}")

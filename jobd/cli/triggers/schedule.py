@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -44,7 +44,17 @@ from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import (
+        FireJson,
+        PreviewedFireJson,
+        ScheduleDetailJson,
+        ScheduleJson,
+        UpcomingFireJson,
+    )
+
+
+_COLUMNS: Final[tuple[Column[ScheduleJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"]),
     ("WHEN", lambda item: when(item)),
@@ -54,13 +64,13 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("MISSED", lambda item: str(item["missed"] + item["skipped"])),
     *HEALTH_COLUMNS,
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[ScheduleJson], ...]] = (
     ("STARTS", lambda item: item["starts"]),
     ("RUNNING", lambda item: ",".join(item["running"])),
     ("QUEUED", lambda item: str(item["queued"])),
     ("AGE", lambda item: age(item["created_at"])),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[ScheduleJson]] = Layout(
     cells={
         "WHEN": lambda item: _local_rule(item),
         "NEXT": lambda item: _next(item),
@@ -73,22 +83,22 @@ _LAYOUT: Final = Layout(
     empty="There are no schedules.",
     create='jobctl job create NAME --cron "0 2 * * *" -- COMMAND',
 )
-_UPCOMING: Final[tuple[Column, ...]] = (
+_UPCOMING: Final[tuple[Column[UpcomingFireJson], ...]] = (
     ("SCHEDULE", lambda item: item["schedule"]),
     ("NOMINAL", lambda item: local_time(item["nominal"])),
     ("DUE", lambda item: time_until(item["due_at"])),
 )
-_UPCOMING_LAYOUT: Final = Layout(
+_UPCOMING_LAYOUT: Final[Layout[UpcomingFireJson]] = Layout(
     cells={"NOMINAL": cells.when("nominal"), "DUE": cells.relative("due_at")},
     titles={"NOMINAL": "TIME"},
     empty="No runs are scheduled.",
 )
-_PREVIEW: Final[tuple[Column, ...]] = (
+_PREVIEW: Final[tuple[Column[PreviewedFireJson], ...]] = (
     ("NOMINAL", lambda item: item["nominal"]),
     ("LOCAL", lambda item: item["local"]),
     ("NOTE", lambda item: item["note"]),
 )
-_PREVIEW_LAYOUT: Final = Layout(
+_PREVIEW_LAYOUT: Final[Layout[PreviewedFireJson]] = Layout(
     cells={
         "NOMINAL": cells.when("nominal", seconds=True),
         "LOCAL": lambda fire: f"{datetime.fromisoformat(fire['local']):%a %H:%M:%S %Z}",
@@ -96,7 +106,7 @@ _PREVIEW_LAYOUT: Final = Layout(
     titles={"NOMINAL": "YOUR TIME", "LOCAL": "IN ITS ZONE"},
     shorten=("NOTE",),
 )
-_FIRES: Final[tuple[Column, ...]] = (
+_FIRES: Final[tuple[Column[FireJson], ...]] = (
     ("NOMINAL", lambda item: item["nominal"]),
     ("OUTCOME", lambda item: _outcome(item)),
     ("REASON", lambda item: item["reason"]),
@@ -174,7 +184,7 @@ def show(session: Session, name: str, *, form: str) -> None:
         print_lines(table_lines(_FIRES, body["recent"]))
 
 
-def _facts(body: dict[str, Any]) -> dict[str, list[str]]:
+def _facts(body: ScheduleDetailJson) -> dict[str, list[str]]:
     unusual = [reason for reason in body["reasons"] if reason["code"] not in ("waiting", "paused")]
     return {
         "Status": [reason["message"] for reason in unusual],
@@ -187,7 +197,7 @@ def _facts(body: dict[str, Any]) -> dict[str, list[str]]:
     }
 
 
-def _fire_line(fire: dict[str, Any]) -> str:
+def _fire_line(fire: FireJson) -> str:
     repeats = "" if fire["count"] == 1 else f"{fire['count'] or 'many'} times"
     is_paused = fire["reason"] == "paused"
     state = "paused" if is_paused else _outcome(fire)
@@ -276,7 +286,7 @@ def backfill(
     print_started(session.client, form, made, "backfill")
 
 
-def when(item: dict[str, Any]) -> str:
+def when(item: ScheduleJson) -> str:
     """Return when a schedule fires, in one cell."""
     if item["at"]:
         return f"at {item['at']}"
@@ -286,11 +296,11 @@ def when(item: dict[str, Any]) -> str:
     return text if item["timezone"] == "UTC" else f"{text} {item['timezone']}"
 
 
-def _outcome(fire: dict[str, Any]) -> str:
+def _outcome(fire: FireJson) -> str:
     return str(fire.get("result") or fire["outcome"])
 
 
-def _local_rule(item: dict[str, Any]) -> str:
+def _local_rule(item: ScheduleJson) -> str:
     if item["at"]:
         return f"once, {cells.when('at')(item)}"
     if item["every_ms"]:
@@ -298,11 +308,11 @@ def _local_rule(item: dict[str, Any]) -> str:
     return f"{' | '.join(item['cron'])} ({item['timezone']})"
 
 
-def _next(item: dict[str, Any]) -> str:
+def _next(item: ScheduleJson) -> str:
     return relative(item["next_at"]) if item["state"] == "active" else state_label(item["state"])
 
 
-def _last(item: dict[str, Any]) -> str:
+def _last(item: ScheduleJson) -> str:
     last = item["last"]
     return f"{_outcome(last)} {age(last['at'])} ago" if last is not None else ""
 

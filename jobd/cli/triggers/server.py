@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -11,14 +11,18 @@ from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.resource_commands import ResourceCommands
 from jobd.client.endpoints import Ops
 
-_SERVERS: Final[tuple[Column, ...]] = (
+if TYPE_CHECKING:
+    from jobd.client.json_views import ServerJson
+
+
+_SERVERS: Final[tuple[Column[ServerJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("STATE", lambda item: item["state"]),
     ("NODE", lambda item: item["node"]),
     ("JOB", lambda item: item["job"]),
     ("DETAIL", lambda item: item["detail"]),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[ServerJson]] = Layout(
     cells={"STATE": cells.state(), "JOB": cells.short_id("job")},
     drop=("JOB", "NODE"),
     shorten=("DETAIL",),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -22,8 +22,11 @@ from jobd.cli.verbs.pausing import add_pause_and_resume
 from jobd.cli.verbs.verbs import add_verbs
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import StreamJson, TriggerJson
 
-def _waits_for(item: dict[str, Any]) -> str:
+
+def _waits_for(item: TriggerJson) -> str:
     if serve := item.get("serve"):
         where = f" on {serve['node']}" if serve["node"] else ""
         return f"requests ({serve['state']}{where})"
@@ -34,35 +37,35 @@ def _waits_for(item: dict[str, Any]) -> str:
     if webhook := item["webhook"]:
         source, notes = f"POST /webhooks/{webhook['path']}", [webhook["scheme"], *notes]
     else:
-        source = ",".join(item["event"]["types"])
+        source = ",".join(item["event"]["types"]) if item["event"] else ""
     return f"{source} ({', '.join(filter(None, notes))})" if any(notes) else source
 
 
-def _standstill(stream: dict[str, Any]) -> str:
+def _standstill(stream: StreamJson) -> str:
     stopped = ", ".join(stream["paused_partitions"])
     why = "paused" if stream["paused"] else f"paused in {stopped}" if stopped else stream["waits"]
     return f" ({why})" if why else ""
 
 
-def _refused(item: dict[str, Any]) -> str:
+def _refused(item: TriggerJson) -> str:
     why = item.get("refusal")
     return f"{item['refused']}: {why}" if item["refused"] and why else str(item["refused"])
 
 
-def _marked_source(item: dict[str, Any]) -> str:
+def _marked_source(item: TriggerJson) -> str:
     """A pause comes first, where no shortening can hide it."""
     return state_label("paused") if item.get("paused") else _waits_for(item)
 
 
-def _work(item: dict[str, Any]) -> str:
+def _work(item: TriggerJson) -> str:
     return item["starts"] or f"emits {item['emits']}"
 
 
-def _other_work(item: dict[str, Any]) -> str:
+def _other_work(item: TriggerJson) -> str:
     return "" if item["starts"] == f"job/{item['name']}" else _work(item)
 
 
-_TRIGGERS: Final[tuple[Column, ...]] = (
+_TRIGGERS: Final[tuple[Column[TriggerJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("WAITS FOR", _waits_for),
     ("DOES", _work),
@@ -71,7 +74,7 @@ _TRIGGERS: Final[tuple[Column, ...]] = (
     ("LAST", lambda item: age(item["last_at"])),
     ("REFUSED", _refused),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[TriggerJson]] = Layout(
     cells={
         "DOES": _other_work,
         "HEALTH": health_label,
@@ -100,9 +103,10 @@ ResourceCommands(trigger, TRIGGER).add_list(Ops.list_triggers, _TRIGGERS, _LAYOU
 
 def show(session: Session, name: str, *, form: str) -> None:
     """Show a trigger."""
-    body = readable(form, session.client.call(Ops.get_trigger(name)))
+    body = session.client.call(Ops.get_trigger(name))
+    shown = readable(form, body)
     if form == "table" and body.get("manual"):  # the API calls it an event
-        body |= {"kind": "manual", "event": None, "manual": None}
+        shown = {**shown, "kind": "manual", "event": None, "manual": None}
     problems = warning_lines(body)
     # The header already has the types of events, so only further details deserve a line.
     is_plain = not any(map(body.get, ("webhook", "stream", "serve", "waits", "skipped")))
@@ -110,9 +114,9 @@ def show(session: Session, name: str, *, form: str) -> None:
         "Waits for": "" if is_plain else _waits_for(body),
         "Last start": joined(short(body["last"]), relative(body["last_at"])),
         "Refused": _refused(body) if body["refused"] else "",
-        "Last stop": (body.get("serve") or {}).get("detail"),
+        "Last stop": serve["detail"] if (serve := body.get("serve")) else None,
     }
-    print_definition(session.client, form, f"trigger/{name}", body, own_facts, problems)
+    print_definition(session.client, form, f"trigger/{name}", shown, own_facts, problems)
 
 
 start: Final = start_command(

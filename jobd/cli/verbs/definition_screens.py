@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -32,6 +32,10 @@ from jobd.cli.verbs.started import Started
 from jobd.client.endpoints import Ops
 from jobd.client.flow import all_items
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import DefinitionDetailJson, DefinitionJson, DefinitionPageJson
+
+
 _KNOWN_WITHOUT_HEADER: Final = (
     "problem",
     "health",
@@ -43,32 +47,33 @@ _KNOWN_WITHOUT_HEADER: Final = (
 )
 
 
-def _noun(definition: dict[str, Any]) -> str:
-    if definition["kind"] != "trigger":
-        return str(definition["kind"])
-    if definition["trigger"]["serve"]:
+def _noun(definition: DefinitionJson) -> str:
+    trigger = definition["trigger"]
+    if definition["kind"] != "trigger" or trigger is None:
+        return definition["kind"]
+    if trigger["serve"]:
         return "server"
-    return "saved job" if definition["trigger"]["manual"] else "trigger"
+    return "saved job" if trigger["manual"] else "trigger"
 
 
-def _last_run(definition: dict[str, Any]) -> str:
+def _last_run(definition: DefinitionJson) -> str:
     for result in definition["results"]:
         return f"{words(result['state'])} {relative(result['at'])}"
     return ""
 
 
-def _marked_last_run(definition: dict[str, Any]) -> str:
+def _marked_last_run(definition: DefinitionJson) -> str:
     """Return the last result, unless there is a problem that no result shows."""
     health = definition["health"]
     if health and health["state"] not in ("healthy", "failed"):
         return mark("warning", health["state"])
     for result in definition["results"]:
-        repeats = f"{health['failures']} times" if health["failures"] > 1 else ""
+        repeats = f"{health['failures']} times" if health and health["failures"] > 1 else ""
         return mark(result["state"], joined(relative(result["at"]), repeats))
     return mark("failed", "failed") if health and health["problem"] else ""
 
 
-def _next_run(definition: dict[str, Any]) -> str:
+def _next_run(definition: DefinitionJson) -> str:
     if definition["paused"]:
         return "paused"
     if definition["schedule"] and not definition["next_at"]:
@@ -76,7 +81,7 @@ def _next_run(definition: dict[str, Any]) -> str:
     return relative(definition["next_at"])
 
 
-def _owner(definition: dict[str, Any]) -> str:
+def _owner(definition: DefinitionJson) -> str:
     owner = definition["owner"]
     if owner is None:
         return ""
@@ -86,7 +91,7 @@ def _owner(definition: dict[str, Any]) -> str:
     return joined(owner["file"], named_set, by=", in ") or "jobctl apply"
 
 
-_COLUMNS: Final[tuple[Column, ...]] = (
+_COLUMNS: Final[tuple[Column[DefinitionJson], ...]] = (
     ("NAME", lambda item: item["name"]),
     ("KIND", _noun),
     ("STARTED BY", lambda item: item["started_by"]),
@@ -94,12 +99,12 @@ _COLUMNS: Final[tuple[Column, ...]] = (
     ("NEXT", _next_run),
     ("RUNS", lambda item: item["runs"]),
 )
-_WIDE: Final[tuple[Column, ...]] = (
+_WIDE: Final[tuple[Column[DefinitionJson], ...]] = (
     HEALTH_COLUMN,
     ("DEFINED BY", _owner),
     ("DESCRIPTION", lambda item: " ".join(item["description"].split())),
 )
-_LAYOUT: Final = Layout(
+_LAYOUT: Final[Layout[DefinitionJson]] = Layout(
     cells={"LAST RUN": _marked_last_run},
     drop=("RUNS", "KIND"),
     shorten=("STARTED BY", "RUNS"),
@@ -120,7 +125,7 @@ def definitions(session: Session, form: str) -> None:
     if form == "name":
         print_lines(f"{item['kind']}/{item['name']}" for item in items)
         return
-    page = {"items": items, "next_cursor": None}
+    page: DefinitionPageJson = {"items": items, "next_cursor": None}
     print_items(form, page, kind="definition", columns=_COLUMNS, wide=_WIDE, layout=_LAYOUT)
 
 
@@ -128,7 +133,7 @@ def print_definition(
     client: Client,
     form: str,
     reference: str,
-    body: dict[str, Any],
+    body: Mapping[str, Any],
     own_facts: Facts,
     problems: Sequence[str] = (),
 ) -> None:
@@ -144,9 +149,9 @@ def print_definition(
         header = _header(client, definition, own_facts, problems)
         print_lines(sections(header, _next_step(definition)))
     else:
-        shared = ("runs", "started_by", "paused", "next_at")
+        shared: Final = ("runs", "started_by", "paused", "next_at")
         added = {key: definition[key] for key in shared if key not in body}
-        print_one(form, body | added, name=reference)
+        print_one(form, {**body, **added}, name=reference)
 
 
 def print_header(client: Client, reference: str) -> None:
@@ -155,7 +160,7 @@ def print_header(client: Client, reference: str) -> None:
         print_lines([*_header(client, definition, {}, ()), ""])
 
 
-def _read(client: Client, reference: str) -> dict[str, Any] | None:
+def _read(client: Client, reference: str) -> DefinitionDetailJson | None:
     """Return a definition, unless it is gone or the token is too narrow."""
     kind, _, name = reference.partition("/")
     with suppress(Forbidden):
@@ -164,11 +169,11 @@ def _read(client: Client, reference: str) -> dict[str, Any] | None:
 
 
 def _header(
-    client: Client, definition: dict[str, Any], own_facts: Facts, problems: Sequence[str]
+    client: Client, definition: DefinitionDetailJson, own_facts: Facts, problems: Sequence[str]
 ) -> list[str]:
-    health, place = definition["health"] or {}, definition.get("runs_on") or {}
+    health, place = definition["health"], definition.get("runs_on")
     causes = _causes(client, definition)
-    remarks = (health.get(key) or "" for key in DAY_FIELDS)
+    remarks = [str(health.get(key) or "") for key in DAY_FIELDS] if health else []
     distinct = dict.fromkeys([*causes, *remarks, *problems])
     next_at = definition["next_at"]
     shared = {
@@ -176,7 +181,7 @@ def _header(
         "Runs": Whole(definition["runs"]),
         "Input": value_text(definition["input"]),
         "Started by": definition["started_by"],
-        "Place": place.get("text"),
+        "Place": place["text"] if place else None,
         "Next run": joined(relative(next_at), when(next_at), by=", on "),
         "Results": " ".join(mark(result["state"]) for result in reversed(definition["results"])),
         "Defined by": _owner(definition),
@@ -188,20 +193,22 @@ def _header(
     )
 
 
-def _causes(client: Client, definition: dict[str, Any]) -> list[str]:
+def _causes(client: Client, definition: DefinitionJson) -> list[str]:
     """Describe the definition's present problem, and the failures that nothing has repaired."""
-    health, kind = definition["health"] or {}, definition["kind"]
-    details = {health.get("work"): health.get("problem")}
+    health, kind = definition["health"], definition["kind"]
+    if health is None:
+        return []
+    details = {health["work"]: health["problem"]}
     # Without a recorded failure, `get` needn't wait for the list that `status` shows.
-    if health.get("failed_work") and definition["starts"]:
-        started = Started(client, kind, definition if kind == "pipeline" else definition[kind])
-        for failed in started.failures():
+    starter = definition if kind == "pipeline" else definition[kind]
+    if health.get("failed_work") and definition["starts"] and starter:
+        for failed in Started(client, kind, starter).failures():
             count = f"(the latest of {failed.failures} failures)" if failed.failures > 1 else ""
             details.setdefault(failed.work, joined(failed.detail, count, by=" "))
     return [joined(short(work), detail, by=": ") for work, detail in details.items()]
 
 
-def _summary(definition: dict[str, Any]) -> list[str]:
+def _summary(definition: DefinitionJson) -> list[str]:
     noun, health = _noun(definition), definition["health"]
     state = "active" if definition["results"] else "pending"
     if health and health["problem"]:
@@ -212,7 +219,7 @@ def _summary(definition: dict[str, Any]) -> list[str]:
     return summary(state, definition["name"], joined(f"is a {noun}.", last_run, by=" "))
 
 
-def _next_step(definition: dict[str, Any]) -> list[str]:
+def _next_step(definition: DefinitionJson) -> list[str]:
     name, health = definition["name"], definition["health"]
     if definition["paused"]:
         return next_step("To resume it", f"jobctl resume {name}")

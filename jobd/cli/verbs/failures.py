@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from actors import limits
 from jobd.cli.base.client import Client
-from jobd.cli.base.screen_reads import if_available
+from jobd.cli.base.screen_reads import available_items
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, RunJson, WorkHealthJson
 
 
 class FailedWork(NamedTuple):
@@ -22,30 +25,35 @@ class FailedWork(NamedTuple):
     work: str
     problem: str
     detail: str
-    at: str
+    at: str | None
     failures: int = 1
 
 
 def open_failures(
-    client: Client, subjects: Iterable[str], health: dict[str, Any], work: Iterable[dict[str, Any]]
+    client: Client,
+    subjects: Iterable[str],
+    health: WorkHealthJson | None,
+    work: Iterable[JobJson | RunJson],
 ) -> list[FailedWork]:
     """Return the failures that nothing has repaired. `work` is the definition's, newest first."""
     found = {}
-    for item in if_available(client, Ops.list_attention()).get("items", ()):
+    for item in available_items(client, Ops.list_attention()):
         if f"{item['kind']}/{item['id']}" in subjects and item["work"] and item["failures"]:
             found[item["work"]] = FailedWork(
                 item["work"], item["problem"], item["detail"], item["since"], item["failures"]
             )
-    for failure in _undone(health, work):
-        problem = f"failed for {failure['input']}"
-        undone = FailedWork(failure["work"], problem, failure["problem"], failure["at"])
+    for undone in _undone(health, work):
         found.setdefault(undone.work, undone)
     return list(found.values())
 
 
-def _undone(health: dict[str, Any], work: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
+def _undone(health: WorkHealthJson | None, work: Iterable[JobJson | RunJson]) -> list[FailedWork]:
     """Return the recorded failures for an event or a day for which no later work has succeeded."""
-    failures = [each for each in health.get("failed_work", ()) if each["work"] and each["input"]]
+    failures = [
+        FailedWork(each["work"], f"failed for {each['input']}", each["problem"], each["at"])
+        for each in (health.get("failed_work", []) if health else [])
+        if each["work"] and each["input"]
+    ]
     if not failures:
         return []
     purposes: dict[str, str] = {}  # by the work's id
@@ -55,16 +63,15 @@ def _undone(health: dict[str, Any], work: Iterable[dict[str, Any]]) -> list[dict
         if item["state"].startswith("succeeded"):
             successes[purpose] = item["id"]
 
-    def is_undone(failure: dict[str, Any]) -> bool:
-        failed_id: str = failure["work"].partition("/")[2]
-        return (
-            successes.get(purposes.get(failed_id, failed_id), "") <= failed_id
-        )  # ids sort by time
+    def is_undone(failure: FailedWork) -> bool:
+        failed_id = failure.work.partition("/")[2]
+        newest_success = successes.get(purposes.get(failed_id, failed_id), "")
+        return newest_success <= failed_id  # ids sort by time
 
     return list(filter(is_undone, failures))
 
 
-def _purpose(item: dict[str, Any], earlier: dict[str, str]) -> str:
+def _purpose(item: JobJson | RunJson, earlier: dict[str, str]) -> str:
     """Return the id of the event or the day for which work has run. A retry has its original's."""
     cause = item["cause"]
     if cause is None or cause["kind"] == "request":

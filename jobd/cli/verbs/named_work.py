@@ -6,9 +6,10 @@ the name. Whenever the name also fits other work, a note says which work was cho
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import cached_property
 from itertools import islice
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from actors import limits
 from jobd.cli.base.ending import shown_id
@@ -23,6 +24,10 @@ from jobd.cli.verbs.definitions import ambiguous
 from jobd.cli.verbs.started import Started, created_at, listed_work
 from jobd.client.definition_names import Definition, joined_with_trigger
 from jobd.client.job_names import Named, jobs_named
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, RunJson
+
 
 # Whether a verb acts on finished work. The other verbs only read, and take work in any state.
 ENDED: Final = {"cancel": False, "retry": True}
@@ -47,7 +52,7 @@ def note_repeated(name: str, chosen: str) -> None:
 class _Candidate(NamedTuple):
     definition: Definition
     started: Started
-    newest: dict[str, Any]
+    newest: JobJson | RunJson
 
 
 class NamedWork:
@@ -119,7 +124,7 @@ class NamedWork:
         cause = f"the {definition.kind} {self._name} has no {work}"
         return Failure(cause, remedy=remedy, exit_code=NOT_FOUND)
 
-    def _newer_job(self, candidate: _Candidate) -> dict[str, Any] | None:
+    def _newer_job(self, candidate: _Candidate) -> JobJson | None:
         """Return the job that takes the name from a definition's work, if any. Raises Failure."""
         definition, started, newest = candidate
         if self._ended and retries_own_job(definition) and started.newest(ended=True):
@@ -127,12 +132,13 @@ class NamedWork:
         jobs = self._separate_jobs(after=(created_at(newest), newest["id"]))
         job = self._only(jobs)
         if job and self._ended is False and started.kind == "job":
-            return self._only([job, *islice(started.newest_first(ended=False), LISTED)])
+            own = cast("Iterator[JobJson]", started.newest_first(ended=False))
+            return self._only([job, *islice(own, LISTED)])
         if jobs and not job and not started.newest(ended=self._ended):
             return self._newest(jobs)  # nothing is in the right state, which the node will report
         return job
 
-    def _separate_jobs(self, after: tuple[str, str]) -> list[dict[str, Any]]:
+    def _separate_jobs(self, after: tuple[str, str]) -> list[JobJson]:
         """Return the jobs after a time and an id that aren't steps, newest first."""
         jobs = []
         for job in islice(listed_work(self._client, "job", name=self._name), limits.LIST_ITEMS):
@@ -142,7 +148,7 @@ class NamedWork:
                 jobs.append(job)
         return jobs
 
-    def _newest(self, jobs: list[dict[str, Any]]) -> dict[str, Any] | None:
+    def _newest(self, jobs: list[JobJson]) -> JobJson | None:
         """Return the newest of these jobs that the name can mean in the current folder."""
         others = {job["id"] for job in self._named.others} if jobs else set()
         return next((job for job in jobs if job["id"] not in others), None)
@@ -151,7 +157,7 @@ class NamedWork:
     def _named(self) -> Named:
         return self._client.run(jobs_named(self._name, whole=True, scripts=False))
 
-    def _only(self, jobs: list[dict[str, Any]]) -> dict[str, Any] | None:
+    def _only(self, jobs: list[JobJson]) -> JobJson | None:
         """Return the newest job to read, or the only job to change. Raises Failure."""
         if self._ended is None:
             return self._newest(jobs)
@@ -160,7 +166,7 @@ class NamedWork:
         only = only_of(self._client, "job", fitting[:LISTED], self._ended, what)
         return only and self._newest([only])
 
-    def _separate_job(self, job: dict[str, Any], definition: Definition) -> Target:
+    def _separate_job(self, job: JobJson, definition: Definition) -> Target:
         surprise = surprise_in(self._name, self._named, job, need_of(self._verb))
         self._note(f"job/{job['id']}", definition.id, surprise)
         return Target("job", self._session.remember(job), definition=definition.id)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 import click
@@ -15,9 +16,9 @@ from jobd.cli.base.remarks import say_changed, say_next_run
 from jobd.cli.base.session import Session, pass_session
 from jobd.cli.verbs.definitions import check_first_name, in_group, one_definition, split_kind
 from jobd.client.definition_names import STARTERS, Definition
-from jobd.client.endpoints import Ops
+from jobd.client.endpoints import Endpoint, Ops
 
-_REQUESTS: Final = {
+_REQUESTS: Final[dict[str, dict[str, Endpoint[object]]]] = {
     "trigger": {"pause": Ops.pause_trigger, "resume": Ops.resume_trigger},
     "schedule": {"pause": Ops.pause_schedule, "resume": Ops.resume_schedule},
 }
@@ -74,7 +75,7 @@ def _affected(client: Client, verb: str, group: str, text: str) -> Definition:
     )
 
 
-def _effect(verb: str, starter: dict[str, Any]) -> str:
+def _effect(verb: str, starter: Mapping[str, Any]) -> str:
     """Say what happens to the events or requests that arrive during a pause."""
     if not starter.get("kind") or starter.get("stream") or starter.get("serve"):
         return ""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -16,6 +16,9 @@ from jobd.cli.verbs.definitions import find_definition, missing
 from jobd.cli.verbs.targets import find_target
 from jobd.client.definition_names import STORED_KINDS, Definition
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import HookDetailJson, TriggerDetailJson
 
 
 def print_spec(session: Session, kind: str, text: str) -> None:
@@ -65,7 +68,7 @@ def _with_paths(text: str, name: str) -> str:
     return with_paths(text, name)
 
 
-def _with_name(detail: dict[str, Any]) -> str:
+def _with_name(detail: HookDetailJson | TriggerDetailJson) -> str:
     """Return the spec of a hook or a trigger, whose name may have been given only in the URL."""
     if detail["spec"] is None:
         raise Failure(

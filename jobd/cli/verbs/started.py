@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal, overload
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.failed_records import how_to_repeat_records
@@ -17,12 +17,20 @@ from jobd.cli.base.session import LISTED, STATES, only_of
 from jobd.cli.verbs.failures import FailedWork, open_failures
 from jobd.client.endpoints import endpoint_named
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson, RunJson, ScheduleDetailJson
+
+
 POLL_S: Final = 0.5
 _MARGIN_S: Final = 5  # for the time that a request takes
 _PAGE: Final = 200
 
 
-def listed_work(client: Client, kind: str, **filters: Any) -> Iterator[dict[str, Any]]:
+@overload
+def listed_work(client: Client, kind: Literal["job"], **filters: Any) -> Iterator[JobJson]: ...
+@overload
+def listed_work(client: Client, kind: str, **filters: Any) -> Iterator[JobJson | RunJson]: ...
+def listed_work(client: Client, kind: str, **filters: Any) -> Iterator[JobJson | RunJson]:
     """Yield the jobs or the runs that pass some filters, newest first."""
     listed = endpoint_named(f"list_{kind}s")(**filters)
     # The newest is usually enough, and a longer page may have to wait for the history.
@@ -33,7 +41,7 @@ def listed_work(client: Client, kind: str, **filters: Any) -> Iterator[dict[str,
         yield from items_of(page, kind)
 
 
-def created_at(work: dict[str, Any]) -> str:
+def created_at(work: Mapping[str, Any]) -> str:
     """Return when a job or a run was created, as a timestamp that sorts by time."""
     return str(work.get("submitted_at") or work["created_at"])
 
@@ -41,7 +49,7 @@ def created_at(work: dict[str, Any]) -> str:
 class Started:
     """The work of a definition, including its retries. `kind` is `job` or `run`."""
 
-    def __init__(self, client: Client, noun: str, definition: dict[str, Any]) -> None:
+    def __init__(self, client: Client, noun: str, definition: Mapping[str, Any]) -> None:
         self._client = client
         self._noun = noun
         self._id = f"{noun}/{definition['name']}"
@@ -65,17 +73,17 @@ class Started:
 
     def newest_first(
         self, *, ended: bool | None = None, since: str | None = None
-    ) -> Iterator[dict[str, Any]]:
+    ) -> Iterator[JobJson | RunJson]:
         """Yield the work, or only that which has or hasn't ended. `since` is an age, such as 5s."""
         states = STATES.get((self.kind, ended))
         listed = listed_work(self._client, self.kind, state=states, since=since, **self._named)
         return filter(self.is_own, listed)
 
-    def newest(self, *, ended: bool | None = None) -> dict[str, Any] | None:
+    def newest(self, *, ended: bool | None = None) -> JobJson | RunJson | None:
         """Return the newest work, or the newest that has or hasn't ended."""
         return next(self.newest_first(ended=ended), None)
 
-    def chosen(self, *, ended: bool | None, resume: bool = False) -> dict[str, Any] | None:
+    def chosen(self, *, ended: bool | None, resume: bool = False) -> JobJson | RunJson | None:
         """Return the newest work, or for a cancellation the only unfinished. Raises Failure."""
         if ended is False:
             unfinished = list(islice(self.newest_first(ended=False), LISTED))
@@ -86,18 +94,20 @@ class Started:
             self._check_repeat(newest)
         return newest
 
-    def _mention_backfills(self, unfinished: list[dict[str, Any]]) -> None:
+    def _mention_backfills(self, unfinished: list[JobJson | RunJson]) -> None:
         """Say how to stop a backfill, which would otherwise go on with its next day."""
         causes = {work["cause"]["kind"] for work in unfinished if work["cause"]}
         if "backfill" not in causes:
             return
-        schedule = peek(self._client, "schedule", self.definition["name"])
+        schedule: ScheduleDetailJson | None = peek(
+            self._client, "schedule", self.definition["name"]
+        )
         if schedule is None:
             return
         for backfill in schedule["backfills"]:
             note(f"jobctl: to stop the whole backfill, use `jobctl cancel {backfill['id']}`")
 
-    def _check_repeat(self, newest: dict[str, Any]) -> None:
+    def _check_repeat(self, newest: JobJson | RunJson) -> None:
         """Raise Failure if a retry would repeat a success although other work has failed."""
         if not newest["state"].startswith("succeeded") or not (failures := self.failures()):
             return
@@ -106,8 +116,8 @@ class Started:
             work = hinted_id(self._client, failed.work)
             note(f"{work}  {failed.problem}  {age(failed.at)}{count}")
         remedy = f"Retry one of the failures above by its id, or {self.kind}/{newest['id']}."
-        if self.definition.get("stream"):
-            purpose, command = how_to_repeat_records(self.definition)
+        if stream := self.definition.get("stream"):
+            purpose, command = how_to_repeat_records(self.definition["name"], stream)
             remedy = f"{purpose}, use `{command}`."
         raise Failure(
             f"the newest {self.kind} of {self._id} has succeeded; nothing was repeated",
@@ -117,12 +127,12 @@ class Started:
 
     def failures(self) -> list[FailedWork]:
         """Return the failures that nothing has repaired."""
-        name, health = self.definition["name"], self.definition.get("health") or {}
+        name, health = self.definition["name"], self.definition.get("health")
         subjects = (self._id, f"pipeline/{name}" if self.kind == "run" else "")
         work = listed_work(self._client, self.kind, **self._named)
         return open_failures(self._client, subjects, health, work)
 
-    def is_own(self, item: dict[str, Any]) -> bool:
+    def is_own(self, item: JobJson | RunJson) -> bool:
         """Tell the definition's work from other work of the same name."""
         if self._noun == "pipeline":
             return True
@@ -153,7 +163,7 @@ class NewWork:
         self._begun_s = time.monotonic()
         self._seen = {each["id"] for each in started.newest_first(since=f"{2 * _MARGIN_S}s")}
 
-    def until(self, is_over: Callable[[], bool]) -> Iterator[dict[str, Any]]:
+    def until(self, is_over: Callable[[], bool]) -> Iterator[JobJson | RunJson]:
         """Yield each new job or run once, oldest first, until no more are expected."""
         while True:
             is_last = is_over()

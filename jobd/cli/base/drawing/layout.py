@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Generic, NamedTuple, TypeVar
 
-Cell = Callable[[dict[str, Any]], str]
-Column = tuple[str, Cell]
+Item = TypeVar("Item", contravariant=True)
+Cell = Callable[[Item], str | None]
+Column = tuple[str, Cell[Item]]
 
 
-class Layout(NamedTuple):
+class Layout(NamedTuple, Generic[Item]):
     """How a list looks on a terminal. It refers to columns by their titles."""
 
-    columns: Sequence[Column] = ()  # replaces the columns that a pipe gets
-    cells: Mapping[str, Cell] = {}  # replaces the cells of single columns
+    columns: Sequence[Column[Item]] = ()  # replaces the columns that a pipe gets
+    cells: Mapping[str, Cell[Item]] = {}  # replaces the cells of single columns
     titles: Mapping[str, str] = {}  # replaces single titles
     hide: Sequence[str] = ()  # the columns that only pipes and `-o wide` get
     drop: Sequence[str] = ()  # the columns that may go, beginning with the least important

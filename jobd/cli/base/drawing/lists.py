@@ -7,7 +7,7 @@ Rich measures and cuts the cells, but this module places them. Rich's tables add
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from jobd.cli.base.drawing.details import next_step, paragraph
 from jobd.cli.base.drawing.display import legible, screen_width
@@ -15,6 +15,7 @@ from jobd.cli.base.drawing.fitting import flowing, padded, shortened, width_of
 from jobd.cli.base.drawing.layout import Column, Layout
 from jobd.cli.base.drawing.words import dim
 
+T = TypeVar("T")
 _GAP: Final = "  "
 _SHORTEST_TEXT: Final = 12
 
@@ -26,7 +27,7 @@ class _Filled(NamedTuple):
 
 
 def list_lines(
-    layout: Layout, items: Sequence[dict[str, Any]], columns: Sequence[Column] = ()
+    layout: Layout[T], items: Sequence[T], columns: Sequence[Column[T]] = ()
 ) -> list[str]:
     """Return a list's titles and rows. `columns` applies if the layout has none of its own."""
     if not items and layout.create:
@@ -59,7 +60,7 @@ def grid(columns: Sequence[Sequence[str]]) -> list[str]:
     return [*map(dim, lines[:1]), *lines[1:]]
 
 
-def _fitted(columns: list[_Filled], layout: Layout, width: int) -> list[_Filled]:
+def _fitted(columns: list[_Filled], layout: Layout[T], width: int) -> list[_Filled]:
     """Return the columns that fit a width, each as wide as it may be."""
 
     def narrowed(text_width: int) -> list[_Filled]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice
@@ -12,10 +12,14 @@ from jobd.cli.jobs.advice.missing_packages import end_of_log
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.client.endpoints import Ops
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson
+
+
 _JOBS: Final = 5  # of the same name are examined
 
 
-def missing_dataset_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
+def missing_dataset_advice(client: Client, job: JobDetailJson, typed: TypedLine) -> Advice | None:
     """Return a line with `--dataset` if the end of a job's log names that dataset's folder."""
     if not (workspace := job["spec"].get("workspace")):
         return None

@@ -7,7 +7,7 @@ import re
 import shutil
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.python.failures import library_remedy
 from actors.core.python.variables import LOCAL_PROJECTS
@@ -15,6 +15,10 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.client.endpoints import Ops
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson
+
 
 _LINES: Final = 40  # a launcher prints its own error after that of your script
 # The errors of Python, and of pip on Debian.
@@ -29,7 +33,7 @@ _PLACES: Final = (".venv/bin", ".venv/Scripts", "venv/bin", "venv/Scripts", os.g
 
 
 def missing_packages_advice(
-    client: Client, job: dict[str, Any], typed: TypedLine | None
+    client: Client, job: JobDetailJson, typed: TypedLine | None
 ) -> Advice | None:
     """Return a remedy if there is one. Only a `typed` job belongs to the current folder."""
     from jobd.files.projects.project import requirements_file
@@ -67,7 +71,7 @@ def missing_packages_advice(
 def end_of_log(client: Client, job_id: str) -> str:
     """Return the last lines of a job's log."""
     page = client.call(Ops.read_logs(job_id, tail=_LINES))
-    return "\n".join(each.get("text", "") for each in page["items"])
+    return "\n".join(each.get("text") or "" for each in page["items"])
 
 
 def _comes_with_packages(program: str, spec: dict[str, Any]) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
@@ -14,11 +14,15 @@ from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.verbs.definitions import split_kind
 from jobd.client.definition_names import visible_definitions
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson
+
+
 # Unlike a script, an image has dots only in its registry and its tag.
 _IMAGE: Final = r"([a-z0-9][\w.:-]*/)*[a-z0-9][a-z0-9_-]*([:@][\w.:@-]+)?"
 
 
-def missing_program_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
+def missing_program_advice(client: Client, job: JobJson, typed: TypedLine) -> Advice | None:
     """Point to another way to run the first word, if the job's node has no such program."""
     if job["type"] != "command" or not typed.command:
         return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from actors.core.files.work_port import FILES, WORK_ROOT
 from actors.model.ids import ID_RE
@@ -12,10 +12,14 @@ from jobd.cli.base.ending import Advice, shown_id
 from jobd.cli.base.namesakes import peek
 from jobd.cli.jobs.advice.missing_packages import end_of_log
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson
+
+
 _FOLDER: Final = re.compile(rf"/{WORK_ROOT}/({ID_RE.pattern})\.[0-9]+\.([0-9]{{1,9}})/{FILES}\b")
 
 
-def old_path_advice(client: Client, job: dict[str, Any]) -> Advice | None:
+def old_path_advice(client: Client, job: JobDetailJson) -> Advice | None:
     """Return a hint if the end of a job's log names another run's working directory."""
     if job["type"] not in ("command", "python") or "files" not in job["spec"]:
         return None
@@ -30,7 +34,7 @@ def old_path_advice(client: Client, job: dict[str, Any]) -> Advice | None:
     return None
 
 
-def _is_own_folder(client: Client, job: dict[str, Any], creator: str, attempt: int) -> bool:
+def _is_own_folder(client: Client, job: JobJson, creator: str, attempt: int) -> bool:
     if creator == job["id"]:
         # The attempts of a resumable job share the number 0, and each task has its own count.
         return attempt in (0, job["attempt"]) or job["tasks"] > 1

@@ -11,7 +11,7 @@ from actors.core.supervisor.volume import is_relative, volumes_of
 from actors.model.notice import Refusal
 from jobd.cli.base.client import Client
 from jobd.cli.base.failure import INVALID_SPEC, Failure
-from jobd.cli.base.screen_reads import if_available
+from jobd.cli.base.screen_reads import available_items
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.specs.unsent_files import command_words, unsent_files
 from jobd.client.endpoints import Ops
@@ -27,7 +27,7 @@ _Spec = dict[str, Any]
 def check_pool(client: Client, typed: TypedLine, spec: _Spec) -> None:
     """Raise Failure if a line's pool needs another line. The node checks all the rest."""
     name = spec["placement"]["pool"]
-    pools = if_available(client, Ops.list_pools()).get("items", ())
+    pools = available_items(client, Ops.list_pools())
     kind = next((pool["kind"] for pool in pools if pool["name"] == name), None)
     if not kind or spec.get("type") not in ("command", "container"):
         return

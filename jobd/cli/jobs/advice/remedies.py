@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.text.artifact_paths import relative_only
 from actors.errors import JobdError
@@ -22,12 +22,16 @@ from jobd.cli.jobs.advice.old_paths import old_path_advice
 from jobd.cli.jobs.advice.typed_line import TypedLine
 from jobd.cli.jobs.advice.unsent_download import omitted_download_advice, unsent_download_advice
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson, JobJson
+
+
 _OF_COMMAND: Final = ("exit", "fail_fast", "spawn", "tasks")  # the reasons that blame the command
 _NO_ROOM: Final = re.compile("No space left on device|disk is full")
 
 
 def remedies(
-    client: Client, job: dict[str, Any], typed: TypedLine | None
+    client: Client, job: JobDetailJson, typed: TypedLine | None
 ) -> Iterator[Advice | None]:
     """Yield the advice for a job that didn't succeed, beginning with the most useful."""
     # In a workspace, you continue by repeating your command.
@@ -73,7 +77,7 @@ def _empty_start_advice(spec: dict[str, Any]) -> Advice | None:
     )
 
 
-def _resume_advice(client: Client, job: dict[str, Any], typed: TypedLine | None) -> Advice:
+def _resume_advice(client: Client, job: JobJson, typed: TypedLine | None) -> Advice:
     flags = typed.sending_flags if typed else ()
     command = jobctl_line("run", "--resume", hinted_id(client, job["id"]), *flags)
     lead = "To continue from the checkpoint"

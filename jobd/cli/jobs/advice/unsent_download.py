@@ -7,7 +7,7 @@ import re
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path, PurePath
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from actors.core.files.nesting import is_inside
 from actors.core.files.patterns import Patterns, names_of
@@ -26,10 +26,14 @@ from jobd.files.downloads.sent_sets import listing_sent_from
 from jobd.files.local_paths import artifact_paths
 from jobd.files.sizes import some_of
 
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobDetailJson
+
+
 _FLAGS: Final = 3  # for more files, the line names their folders
 
 
-def unsent_download_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
+def unsent_download_advice(client: Client, job: JobDetailJson, typed: TypedLine) -> Advice | None:
     """Return a line with `--from-job` if the end of a job's log names an ignored download."""
     files = job["spec"].get("files", ())
     if not files or job["spec"].get("workspace") or any(entry.get("job") for entry in files):
@@ -51,7 +55,7 @@ def unsent_download_advice(client: Client, job: dict[str, Any], typed: TypedLine
     return None
 
 
-def omitted_download_advice(client: Client, job: dict[str, Any], typed: TypedLine) -> Advice | None:
+def omitted_download_advice(client: Client, job: JobDetailJson, typed: TypedLine) -> Advice | None:
     """Return a line with `--send` if a failed build has omitted downloads."""
     build = job["spec"].get("backend", {}).get("build")
     has_folder = job["spec"].get("workspace") or job.get("retry_of")
