@@ -96,6 +96,19 @@ async def test_attempts_get_the_present_times_of_their_set_and_keep_it_in_use(tm
         assert used_ms[digest] - used_ms[other] >= 60_000
 
 
+@on_loop
+async def test_a_later_task_reads_no_chunk_but_its_script(tmp_path, monkeypatch):
+    async with bench(tmp_path) as it:
+        clock, read, chunks = it.node.host.clock, it.files.store.read, []
+        monkeypatch.setattr(clock, "now_ms", partial(int, clock.now_ms()))
+        digest = await it.store(repeated("script", b"true", 1), data=b"true")
+        spec = replace(LEAVES, files=(FileSource(set=digest),))
+        await it.run(0, spec)
+        monkeypatch.setattr(it.files.store, "read", lambda key: chunks.append(key) or read(key))
+        assert (await it.run(1, spec)).artifacts.files == 1
+        assert chunks == [digest_of(b"true")]
+
+
 # -- too many file sets
 
 
