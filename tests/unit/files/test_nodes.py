@@ -120,7 +120,7 @@ async def test_a_first_request_stores_only_what_its_set_lacks():
         assert (state.state, state.times) == ("stored", digest_of(times))
         assert state.added_bytes == len(bundle(own))
         assert (await send(encode_times([6]))).added_bytes == 0
-        assert (await node.files.sent_entries(state.set))[0].modified_ns == 6
+        assert (await node.files.fetch_entries(state.set, is_sent=True))[0].modified_ns == 6
         with pytest.raises(NotFound):
             node.files.store.read(digest_of(b"stray"))
         with pytest.raises(TooLarge, match="FILE_TIMES_BYTES"):
