@@ -141,7 +141,7 @@ def test_a_run_names_the_volumes_whose_changes_have_arrived(home, words, tmp_pat
     monkeypatch.chdir(tmp_path)
     before = with_volumes(None, copied(volumes=[f"./{home}:/a", "./idle:/b"]))
     done = Downloaded(1, 2, 2, ("idle/**",))
-    monkeypatch.setattr("jobd.cli.jobs.fetching.fetch", lambda *_, **__: (done, None))
+    monkeypatch.setattr("jobd.cli.jobs.fetching.fetch", lambda *_, **__: (done, None, None))
     job = {"id": "a", "state": "succeeded", "started_at": "now"}
     arrival = get_artifacts(None, job, before)
     assert (arrival.fact, arrival.unmatched) == (f"Downloaded the changes to {words} (2 B).", [])
