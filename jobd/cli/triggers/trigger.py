@@ -109,7 +109,9 @@ def show(session: Session, name: str, *, form: str) -> None:
         shown = {**shown, "kind": "manual", "event": None, "manual": None}
     problems = warning_lines(body)
     # The header already has the types of events, so only further details deserve a line.
-    is_plain = not any(map(body.get, ("webhook", "stream", "serve", "waits", "skipped")))
+    is_plain = body.get("manual") or not any(
+        map(body.get, ("webhook", "stream", "serve", "waits", "skipped"))
+    )
     own_facts = {
         "Waits for": "" if is_plain else _waits_for(body),
         "Last start": joined(short(body["last"]), relative(body["last_at"])),

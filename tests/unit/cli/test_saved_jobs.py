@@ -260,6 +260,8 @@ def test_a_pause_skips_exactly_the_events_that_happen_during_it(jobctl, served):
     )
     assert {job["cause"]["id"] for job in jobs(served)} == {events[0].id, events[3].id}
     assert "x (2 skipped)" in jobctl("trigger", "list", code=0).text
+    save(served, trigger="manual")  # it keeps the count
+    assert "manual" in jobctl("trigger", "get", "ship", code=0).text
 
 
 def test_a_trigger_of_0_5_0_opens_as_never_paused(served):
