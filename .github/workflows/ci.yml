@@ -24,7 +24,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - run: scripts/check
+      - run: JOBD_REQUIRE=shellcheck scripts/check # the runner's image has ShellCheck
 
   test:
     strategy:

@@ -25,6 +25,7 @@ PARTS = frozenset(
     | {"pebble"}  # an ACME authority
     | {"programs"}  # Debian's packages in the table of that stage
     | {"ray"}  # of scripts/ray
+    | {"shellcheck"}  # of scripts/check
     | {"zensical"}  # the generator of the website
 )
 

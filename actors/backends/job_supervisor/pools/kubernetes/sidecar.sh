@@ -1,3 +1,4 @@
+# shellcheck shell=sh disable=SC2015,SC2046,SC2086,SC2231 # sh has no arrays, so lists are split
 # The commands of a Pod's init container and sidecar, for BusyBox's sh. The first argument names one.
 # script.py adds the variables LAUNCHERS and NO_HANDLERS.
 # The Pod's containers share a process namespace, and the job sees $ROOT/jobd as /jobd.
@@ -42,6 +43,7 @@ take_code() {
     (cd $ROOT/jobd && stamps work >$TOP/sent)
     system='bin|boot|carried|dev|etc|home|jobd|lib.*|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var'
     [ "$PWD" = / ] || system=
+    # shellcheck disable=SC2010 # only the names at the top of an image
     ls -A | grep -vxE "$system" | while IFS= read -r name; do cp -an "./$name" $ROOT/jobd/work; done
     cd $ROOT/jobd && stamps work | pick '!($0 in listed)' $TOP/sent >$TOP/image
 }
@@ -202,6 +204,7 @@ drain() {
 }
 
 send_parts() { # from the position $at, which it advances
+    # shellcheck disable=SC2035 # the names are numbers
     set -- $(cd $LOG && stat -c '%n %s' *)
     while [ "$2" ]; do
         start=$(($1 - ZERO)) end=$(($1 - ZERO + $2))
@@ -246,6 +249,7 @@ leave_log() { # SHORT_BYTES
 guard() { # STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
     costly_s=$2 poll_s=1 tries=10
     [ "$1" != outside ] || poll_s=0.02 tries=500
+    # shellcheck disable=SC2064 # the trap needs this function's arguments
     trap "outlast_job $4 $5 $7" TERM
     job=$(first_process) && enter # a shell waits for `record`, so it can't end before this
     if [ "$6" ]; then
@@ -385,6 +389,7 @@ pack() { # BYTES FOLDER [OPTION]: the size of the names on stdin, one a line, an
 }
 
 # Begins with the job's first directory, or with an empty line if its container is closed to JobD.
+# shellcheck disable=SC2120 # JobD calls it with the argument
 written() { # [HAS_ENDED]
     cat $TOP/start 2>/dev/null
     cd $ROOT/jobd || exit 3
