@@ -74,7 +74,6 @@ class RoomMaker:
         """While the node claims nothing, dismiss only unwanted workers, and keep all servers."""
         if idle := self._rooms.own.idle_workers:
             yield from self._dismiss(self._rooms.own.unwanted_workers(idle))
-            with_queue = with_queue or self._has_rival_of_workers()
         if with_queue:
             yield from self._name_servers([])
 

@@ -86,6 +86,14 @@ def test_a_wait_continues_if_a_sleeping_node_could_run_the_child(node, cordoned)
     assert not node.why_endless(child)
 
 
+@pytest.mark.parametrize(("drain", "starts"), [("", True), ("finish", True), ("requeue", False)])
+def test_a_cordoned_node_starts_an_awaited_call_while_its_jobs_may_finish(node, drain, starts):
+    parent = node.call("outer")
+    node.record_node(NODE, cordoned=True, drain=drain)
+    child = call_and_wait(node, parent, "inner")
+    assert (child in node.running()) == starts
+
+
 def test_a_wait_for_a_call_that_suits_no_node_fails_after_a_while(node):
     child = call_and_wait(node, node.call("outer"), "inner", gpu=GpuRequest(2))
     assert not node.why_endless(child)

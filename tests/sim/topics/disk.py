@@ -31,6 +31,7 @@ class MemoryLog:
         self.batches: dict[str, list[Stored]] = {}
         self.ids: dict[str, dict[int, int]] = {}  # partition, base: the id of the batch
         self.damaged: set[tuple[str, int]] = set()  # partition, base
+        self.compacted: dict[str, int] = {}  # by partition, the offset that it has reached
         self.is_full = False  # writes of batches fail
         self.is_over_share = False
         self._changed = changed
@@ -133,7 +134,8 @@ class MemoryLog:
         """Nothing is behind."""
 
     def compact(self, partition: str, below: int, tombstones_below: int, since_ms: int) -> int:
-        raise NotImplementedError
+        self.compacted[partition] = below  # no record has a key, so none is removed
+        return below
 
     def mend(self, partition: str, offset: int, end: int, batches: bytes) -> int:
         if self.is_full:

@@ -15,7 +15,7 @@ from actors.errors import Corrupt, Unavailable
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.node import NodeRecord
-from actors.model.topic import Cursor, Grant, Span
+from actors.model.topic import Cursor, Grant, Span, Topic
 from actors.runtime import Faults
 from actors.topics.partitions import ReleasePartitions
 from tests.sim.cluster.host import at
@@ -351,6 +351,39 @@ def a_topic_is_deleted_while_a_node_is_away() -> None:
     assert not any(disk.states for disk in s.cluster.disks.values())
 
 
+def a_deleted_topic_leaves_nothing_in_memory() -> None:
+    s = _Scene()
+    s.damage_ten_batches((0,), (0,), (0,))
+    assert s.read_all() == []
+    s.cut(s.a, s.b, s.c)
+    s.attempt(1)
+    owner = s.cluster.running[s.a]
+    assert owner.damage and owner.unacknowledged_bytes
+    s.cluster.commit(delete_topic(s.cluster.store, "t", 0))
+    s.run_for(1)
+    assert not owner.damage and not owner.unacknowledged_bytes
+    s.run_for(limits.TOPIC_UPKEEP_S)
+    assert s.host.cells[at(s.a, addresses.partition(s.partition))].is_idle()
+
+
+def an_owner_that_cannot_repair_a_batch_leaves_the_read_to_its_heir() -> None:
+    s = _Scene()
+    disks, bases = s.damage_ten_batches((0,), (), ())
+    disks[0].is_full = True
+    s.cluster.cut_off.add(s.a)  # its new grant has to wait
+    s.host.call_later(FAILURE_TIMEOUT_S / 2, s.cluster.heal)
+    assert s.read_all() == bases
+    assert s.grant.owner == s.b
+
+
+def every_copy_compacts_what_is_acknowledged() -> None:
+    s = _Scene()
+    s.cluster.commit(Txn((), ((keys.topic("t"), encode(Topic("t", 2, 0, compact=True))),)))
+    s.run_for(2 * limits.TOPIC_UPKEEP_S)
+    end = s.answer(Describe(s.partition)).end
+    assert [disk.compacted for disk in s.cluster.disks.values()] == [{s.partition: end}] * 3
+
+
 SCENARIOS: dict[str, Callable[[], None]] = {
     scenario.__name__: scenario
     for scenario in (
@@ -374,5 +407,8 @@ SCENARIOS: dict[str, Callable[[], None]] = {
         a_node_stops_and_another_drains,
         retention_waits_for_a_job_and_passes_a_copy_that_is_away,
         a_topic_is_deleted_while_a_node_is_away,
+        a_deleted_topic_leaves_nothing_in_memory,
+        an_owner_that_cannot_repair_a_batch_leaves_the_read_to_its_heir,
+        every_copy_compacts_what_is_acknowledged,
     )
 }

@@ -14,7 +14,7 @@ from actors.core.gpu.cards import Cards
 from actors.core.gpu.measurement import Measured, Process, Reading
 from actors.core.gpu.owner import Running
 from actors.core.job import steering
-from actors.core.job.work import put
+from actors.core.job.work import load_job, put
 from actors.core.placement import Candidate, place
 from actors.core.scheduling.worker_calls import marked, with_workers
 from actors.core.store.txn import Txn
@@ -22,7 +22,8 @@ from actors.core.supervisor.attempt_mark import mark_of
 from actors.model import keys
 from actors.model.gpu import GpuGrant, GpuRequest, GpuWorker
 from actors.model.node import NodeRecord
-from actors.model.spec import Checkpoint
+from actors.model.spec import Checkpoint, Resources
+from actors.model.trigger import ServeSource
 from tests.sim.jobs.worker_node import WorkerNode
 from tests.unit.jobs.given import NODE
 from tests.unit.jobs.gpu_node import GIB
@@ -64,6 +65,16 @@ def test_a_job_starts_only_after_the_worker_has_exited_and_no_call_slips_in():
     assert node.why(job)["preempting"].startswith("the idle worker of embed is exiting")
     node.exit(*leaving(node))
     assert list(node.running()) == [job]
+
+
+def test_an_idle_server_gives_way_although_the_job_is_no_rival_of_an_idle_worker():
+    node = warm()
+    node.define("s", ServeSource(port=80, idle_ms=3_600_000), resources=Resources(5000))
+    server = node.start("s")
+    node.settle(12)
+    node.submit(resources=Resources(5000))
+    node.settle(3)
+    assert load_job(node.given.state, server).is_leaving and not leaving(node)
 
 
 def test_a_job_that_fits_beside_a_worker_leaves_it_alone():

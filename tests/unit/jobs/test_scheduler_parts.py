@@ -244,6 +244,19 @@ def test_the_room_maker_books_the_room_of_a_job_that_must_give_way(node):
     assert node.rooms.reserving() == {keys.job(asker)}
 
 
+def test_a_job_that_needs_no_victim_lets_the_queue_go_first_and_then_takes_the_rest(node):
+    running = node.accept(checkpoint=Checkpoint())
+    node.claim(running)
+    asker = node.accept(preempt=True, priority=60)
+    node.read_store()
+    known = node.submitter, node.slots, node.waiting, node.rooms, node.claimer
+    maker = RoomMaker(*known, node.now_ms)
+    with pytest.raises(StopIteration) as without_effect:
+        next(maker.preempt(with_queue=False))
+    node.commit_all(maker.start_passing(without_effect.value.value))
+    assert node.states(running, asker) == ["running", "running"]
+
+
 def test_rooms_close_what_is_reserved_to_other_jobs(node):
     attempt = node.claim(node.accept(resources=ALL_CPU, checkpoint=Checkpoint()))
     node.accept(resources=ALL_CPU, preempt=True, priority=60)
