@@ -24,6 +24,8 @@ class Part:
         self.rows = rows
 
 
+_EMPTY_CALL: Final = "an empty call in a reused worker"
+_SINGLE_CALL: Final = "loop: single call"
 _PYTHON: Final = ("`python -c pass`", "python -c pass")
 _SHA256SUM: Final = ("`sha256sum` and a synced `cp`", "sha256sum and cp", "at most 1.5")
 _OPENSSL: Final = ("`openssl dgst` and a synced `cp`", "openssl dgst and cp")
@@ -79,17 +81,21 @@ PARTS: Final = {
     ),
     "python": Part(
         "python",
-        _main(_beside("CPU time of an empty call in a reused worker", "empty call", "Celery", 1)),
-        _main(_beside("The same", "empty call", "Dramatiq")),
+        _main(_beside(f"CPU time of {_EMPTY_CALL}, from 16 callers", "empty call", "Celery")),
+        _main(_beside("The same, from a lone caller", "lone call", "Celery")),
+        _beside("An empty call from 16 callers", "empty call", "Dramatiq"),
         Row(
             "An empty call in a new process",
             "empty call: JobD without reuse",
             "Celery",
             "empty call: Celery",
         ),
-        _beside("CPU time of a Django task", "Django task", "Celery", 1),
+        Row("A lone caller's empty call", _SINGLE_CALL, "an item of a `map`", "loop: map"),
+        Row("The same", _SINGLE_CALL, "a call to a warm class", "loop: warm class"),
+        Row("The same", _SINGLE_CALL, "a call to an actor", "loop: actor"),
+        _beside("CPU time of a Django task", "Django task", "Celery"),
         _beside("A Django task's `submit`, in the caller's process", "submit", "Celery", 1),
-        _beside("A small PyTorch call", "PyTorch call", "Celery", 1),
+        _beside("A small PyTorch call", "PyTorch call", "Celery"),
         _by_size("A call from a module of 20 KiB", "module", 20),
         _by_size("The node's memory for that call", "node's memory", 20),
         _by_size("A call from a module of 40 KiB", "module", 40),
@@ -100,6 +106,15 @@ PARTS: Final = {
         _beside("An inline step", "step", "DBOS", 1.2),
         _beside("A child in a reused worker", "child", "DBOS", 1),
         _main(_beside("CPU time of a job that runs `true`", "command", "Dramatiq", 1.5)),
+    ),
+    "fan_out": Part(
+        "fan_out files --rounds {rounds}",
+        Row(
+            "CPU time of a fan-out's task with a script and a result",
+            "line: files",
+            "a task without files",
+            "line: JobD",
+        ),
     ),
     "nodes": Part(
         "consensus jobs --rounds {rounds}",
