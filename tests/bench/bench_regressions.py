@@ -27,7 +27,7 @@ from tests.bench.report import Report
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import COMMITS, checkout_of
 
-_GOAL_PERCENT: Final = 105
+_GOAL_PERCENT: Final = 103
 
 
 def _run_pair(part: Part, pythons: list[Path], asked: argparse.Namespace) -> list[Figures]:
