@@ -97,7 +97,7 @@ def with_script_project(operation: Operation[T], specs: Sequence[Spec]) -> Flow[
     folders = [
         Path(spec).parent if isinstance(spec, os.PathLike) else program_folder()
         for spec in specs
-        if is_script(_values(spec, words=(b"js", b"javascript")))
+        if is_script(spec if type(spec) is dict else _values(spec, words=(b"js", b"javascript")))
     ]
     if not folders:
         return operation

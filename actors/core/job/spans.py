@@ -19,6 +19,7 @@ _RECENT: Final = 1_024
 
 
 @lru_cache(_RECENT)  # each event of a job names it
+@lru_cache(maxsize=256)  # each of a job's events needs it
 def job_span(job_id: str, trace: str) -> SpanContext:
     """Return the span of a job; `trace` is the context in its record, "" for none."""
     return _span("job", job_id, trace)

@@ -13,6 +13,7 @@ from typing import Final
 
 PRIVATE_KEY: Final = "PRIVATE KEY-----"  # in the first line of such a key in PEM
 _SHORTEST: Final = 12  # a shorter value, such as `postgres`, is too common a text
+_IDS: Final = ("CLOUD_RUN_EXECUTION", "TRACEPARENT")  # which JobD gives to every job
 _CERTAIN_NAME: Final = r"""(?ix)
     (?: .* (?: password | passwd | passphrase | secret | token )
       | .* (?: api | access | secret | private | signing | encryption | license | master ) _?key
@@ -42,7 +43,7 @@ def credentials_in(variables: Mapping[str, str]) -> set[str]:
     return {
         credential
         for name, value in variables.items()
-        if not name.startswith("JOBD_") or name == "JOBD_TOKEN"
+        if not (name.startswith("JOBD_") or name in _IDS) or name == "JOBD_TOKEN"
         for credential in _credentials(name, value.strip())
     }
 

@@ -21,6 +21,7 @@ _EXPANSION: Final = re.compile(
     """,
     re.VERBOSE | re.ASCII,
 )
+_SIGN: Final = re.compile(r"[$`~]")
 _OF_JOBD: Final = re.compile(r"(?<!\$)\$(JOBD_\w{1,60}|\{JOBD_\w{1,60}\})")
 # A password, a pattern or a format has none of these by chance.
 _CERTAIN: Final = re.compile(
@@ -57,7 +58,7 @@ def unexpanded_values(job: dict[str, Any]) -> Iterator[tuple[Path, Notice]]:
             kind = Refusal if certain or extends_itself else Notice
             yield ("environment", name), _notice(kind, _IN_VALUE, _EXPORT)
     words = command_words(job)
-    if any(sign in word for _, word in words for sign in "$`~"):
+    if any(_SIGN.search(word) for _, word in words):
         yield from _in_command(words)
 
 
