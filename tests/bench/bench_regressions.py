@@ -68,7 +68,13 @@ def _compare(report: Report, part: Part, pythons: list[Path], asked: argparse.Na
         if len(percents) > 1:
             unit += f" ± {statistics.stdev(percents) / len(percents) ** 0.5:.1f}"
         title = f"{name}: {this[name]:.4g} / {other[name]:.4g}"
-        report.add(title, statistics.mean(percents), unit, at_most=_GOAL_PERCENT, pairs=percents)
+        report.add(
+            title,
+            statistics.mean(percents),
+            unit,
+            at_most=None if part is PARTS["shell"] else _GOAL_PERCENT,
+            pairs=percents,
+        )
 
 
 def main() -> None:

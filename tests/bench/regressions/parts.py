@@ -89,6 +89,13 @@ def _nodes(side: Side) -> Iterator[Figures]:
     yield from _costs(side, "one job over HTTP", client, 20)
 
 
+def _shell(side: Side) -> Iterator[Figures]:
+    """This is no headline figure. It shows the price of Bash, which runs `shell` since 0.10.0."""
+    node, spec = side.node(), {"name": "line", "type": "command", "shell": "true"}
+    client = Driver(lambda count: Timing(sum(latencies_s(node, spec, count))), side.pids)
+    yield from _costs(side, "one shell line", client, 20)
+
+
 def _restart(side: Side) -> Iterator[Figures]:
     node, queued = side.node(), side.asked.queued
     submit_batches(node, bench_restart.SPEC, queued)
@@ -139,6 +146,7 @@ PARTS: Final[dict[str, Part]] = {
     "python": _python,
     "fan_out": _fan_out,
     "nodes": _nodes,
+    "shell": _shell,
     "restart": _restart,
     "streams": _streams,
     "writes": _writes,
