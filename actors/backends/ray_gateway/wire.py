@@ -47,22 +47,20 @@ Message = dict[str, Any]
 T = TypeVar("T")
 
 
-class Python(TypedDict):
+class Packages(TypedDict):
+    """The environment of a command, as in the job supervisor's protocol."""
+
+    dependencies: list[str]
+    versions: str
+
+
+class Python(Packages):
     """The module of a Python job, as in the job supervisor's protocol."""
 
     module: str
     code: str | None
     function: str | None
     args: list[str]
-    dependencies: list[str]
-    versions: str
-
-
-class Packages(TypedDict):
-    """The environment of a command, as in the job supervisor's protocol."""
-
-    dependencies: list[str]
-    versions: str
 
 
 class Dataset(TypedDict):

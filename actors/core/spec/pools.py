@@ -66,15 +66,11 @@ _REFUSED: Final = {
 }
 
 
-def _pool_hints(written: Values) -> list[str]:
-    """Return the keys of a spec that its pool doesn't follow."""
-    keys = () if _at(written, "placement.pool") is None else _HINTS
-    return [key for key in keys if _at(written, key) is not None]
-
-
 def pool_warnings(written: Values) -> Iterator[tuple[Path, Notice]]:
     """Yield a warning for each hint that asks for something."""
-    asked = [key for key in _pool_hints(written) if _at(written, key)]
+    if _at(written, "placement.pool") is None:
+        return
+    asked = [key for key in _HINTS if _at(written, key)]
     for key in ["durable"] if "durable" in asked else asked:
         yield tuple(key.split(".")), Notice("ignored_in_pool", *_HINTS[key])
 

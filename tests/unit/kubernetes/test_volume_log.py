@@ -36,6 +36,16 @@ def test_a_gap_leaves_no_half_of_a_line_or_of_a_secret(size):
     assert decoded(reading, size=size) == (b"one\n" + b"?" * 13 + b"two\n", True)
 
 
+@pytest.mark.parametrize(
+    ("reading", "is_whole"),
+    [(b"data 0 1\nxopen\n", True), (b"open\nda", False), (b"data 0 9\nopen\n", False)],
+)
+def test_a_whole_reading_ends_with_a_line_of_the_sidecar(reading, is_whole):
+    volume = VolumeLog(Sink(lambda *_: None, None, None), 0)
+    volume.feed(reading)
+    assert volume.has_caught_up is is_whole
+
+
 def test_neither_a_line_nor_a_header_grows_without_a_bound():
     assert len(decoded(b"data 0 9999999\n" + bytes(2 * HELD_BYTES), size=4096)[0]) >= HELD_BYTES
     with pytest.raises(RejectedError):

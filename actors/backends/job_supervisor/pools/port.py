@@ -13,12 +13,12 @@ Rules
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from typing import Final, NamedTuple, Protocol
 
 from actors.core.supervisor.launch import Launch
-from actors.core.supervisor.supervisor_protocol import CTRL_C, Configure, ExitReason, PoolProblem
+from actors.core.supervisor.supervisor_protocol import CTRL_C, ExitReason, PoolProblem
 from actors.model.notice import Notice
 
 CTRL_C_KILL: Final = f"killed:{CTRL_C}"  # the `reason` of `Pool.kill` after Ctrl-C
@@ -162,7 +162,3 @@ class Pool(Protocol):
 
     def close(self) -> None:
         """Disconnect and end all threads, but change nothing at the pool."""
-
-
-# Returns at once. The pool connects in the background, and reconnects until it is closed.
-OpenPool = Callable[[Configure, Events], Pool]

@@ -18,7 +18,7 @@ from actors.backends.job_supervisor.complaints import complain_of
 from actors.backends.job_supervisor.loop_calls import LoopCalls
 from actors.backends.job_supervisor.poller import Poller
 from actors.backends.job_supervisor.pools.pooled import Pooled, Stop
-from actors.backends.job_supervisor.pools.port import End, OpenPool, Pool
+from actors.backends.job_supervisor.pools.port import End, Pool
 from actors.backends.job_supervisor.pools.reports import Reports
 from actors.backends.job_supervisor.runner import Left
 from actors.core.supervisor.log_record import STDOUT
@@ -40,8 +40,9 @@ _ENGINES: Final = {
 
 
 def _open_engine(frame: Configure, events: Reports) -> Pool:
-    open_pool: OpenPool = pkgutil.resolve_name(_ENGINES[frame.settings.kind])
-    return open_pool(frame, events)
+    """Return at once. The pool connects in the background, and reconnects until it is closed."""
+    pool: Pool = pkgutil.resolve_name(_ENGINES[frame.settings.kind])(frame, events)
+    return pool
 
 
 def _connection_of(frame: Configure) -> object:
@@ -51,6 +52,8 @@ def _connection_of(frame: Configure) -> object:
 
 class Pools:
     """The attempts in one pool. Implements `PoolRunner`, and `Events` for the loop."""
+
+    cgroup: CgroupMode = "none"  # the pool limits memory and CPU, not this process
 
     def __init__(
         self,
@@ -70,11 +73,6 @@ class Pools:
         self._left: dict[str, Left] = {}  # by an earlier instance, and not continued yet
         self._held: dict[str, Pooled] = {}  # unfinished
         self._kept: set[str] = set()  # in the store, as far as this supervisor knows
-
-    @property
-    def cgroup(self) -> CgroupMode:
-        """The pool limits memory and CPU, not this process."""
-        return "none"
 
     # -- the pool
 

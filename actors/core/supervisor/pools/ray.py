@@ -6,10 +6,21 @@ from collections.abc import Iterator
 from typing import Final
 from urllib.parse import urlsplit
 
-from actors.core.supervisor.pools.credential import Credential
 from actors.core.supervisor.pools.section import Section
+from actors.model.ids import NAME_RE
 
 _GATEWAY_PORT: Final = 7810
+
+
+class Credential(Section, frozen=True):
+    """`{secret: NAME}`. The node decrypts the secret and sends its value in `Configure`."""
+
+    secret: str
+
+    def problems(self) -> Iterator[tuple[str, str]]:
+        """Yield (key, remedy) for each value that can't be used."""
+        if not NAME_RE.fullmatch(self.secret):
+            yield "secret", "give the name of a secret, and store it with `jobctl secret put NAME`"
 
 
 class RaySettings(Section, frozen=True, kw_only=True):

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Literal
 
-from actors.core.supervisor.pools.credential import Credential
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.section import Section
@@ -57,7 +56,7 @@ class PoolSettings(Section, frozen=True, kw_only=True):
     @property
     def secrets(self) -> tuple[str, ...]:
         """The names of the secrets that hold its credentials."""
-        return tuple(each.secret for _, each in self.sections("") if isinstance(each, Credential))
+        return (self.ray.token.secret,) if self.ray and self.ray.token else ()
 
     def problems(self) -> Iterator[tuple[str, str]]:
         """Yield (key, remedy) for each value that can't be used."""

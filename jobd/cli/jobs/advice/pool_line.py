@@ -41,7 +41,7 @@ def check_pool(client: Client, typed: TypedLine, spec: _Spec) -> None:
         cause, remedy = "builds no images", _with_pushed_image(typed, spec) + caveat
     elif resumes_in_root(spec):
         cause = "can't give a resumable job the files of / back"
-        remedy = f"Run `{_without(typed, *_OF_CWD).with_flags()}`.{caveat}"
+        remedy = f"Run `{typed.without(*_OF_CWD).with_flags()}`.{caveat}"
     elif refused:
         cause, remedy = f"can't use {refused}", f"Run `{typed.with_flags()}`, or use a node."
     else:
@@ -67,7 +67,7 @@ def _without_refused(typed: TypedLine, spec: _Spec, kind: str) -> tuple[TypedLin
         flags += ["-v", "--volume"]
     found = [flag for flag in flags if len(typed.without(flag).arguments) < len(typed.arguments)]
     found += ["--isolated"] if spec.get("isolated") and "--isolated" in typed.arguments else []
-    return _without(typed, *flags).without_switch("--isolated"), " and ".join(found)
+    return typed.without(*flags).without_switch("--isolated"), " and ".join(found)
 
 
 def _with_pushed_image(typed: TypedLine, spec: _Spec) -> str:
@@ -79,7 +79,7 @@ def _with_pushed_image(typed: TypedLine, spec: _Spec) -> str:
         push += ["--target", build["target"]]
     for key, value in build.get("args", {}).items():
         push += ["--build-arg", f"{key}={value}"]
-    line = _without(typed, *_OF_BUILDS).with_flags("--image", "IMAGE")
+    line = typed.without(*_OF_BUILDS).with_flags("--image", "IMAGE")
     both = f"{shlex.join([*push, build['context']])} && {line}"
     return f"Replace IMAGE with a name in your registry in `{both}`."
 
@@ -90,7 +90,7 @@ def _as_command(typed: TypedLine, spec: _Spec) -> str:
     flags = [word for path in unsent_files(spec, Path()) for word in ("--send", path)]
     if folder and not (spec.get("project") or spec.get("workspace")):
         flags = ["--project", folder]
-    line = _without(typed, *_OF_BUILDS, *_OF_CONTAINERS).with_flags(*flags)
+    line = typed.without(*_OF_BUILDS, *_OF_CONTAINERS).with_flags(*flags)
     if not typed.command:
         return f"Replace COMMAND with your program in `{line.removesuffix(' --')} -- COMMAND`."
     return f"Run `{line}`."
@@ -103,9 +103,3 @@ def _build_of(spec: _Spec) -> _Spec:
 
 def _is_here(path: object) -> bool:
     return isinstance(path, str) and Path(path).absolute() == Path.cwd()
-
-
-def _without(typed: TypedLine, *flags: str) -> TypedLine:
-    for flag in flags:
-        typed = typed.without(flag)
-    return typed

@@ -28,9 +28,11 @@ class TypedLine(NamedTuple):
             before = _without(before, "--send", (".", "./"))
         return jobctl_line(*self.verb, *flags, *before, *self.command, *after)
 
-    def without(self, flag: str, values: Sequence[str] = ()) -> TypedLine:
-        """Return the line without a flag and its value. With `values`, its other uses stay."""
-        before, after = (_without(part, flag, values) for part in self._around_command())
+    def without(self, *flags: str) -> TypedLine:
+        """Return the line without some flags and their values."""
+        before, after = self._around_command()
+        for flag in flags:
+            before, after = _without(before, flag), _without(after, flag)
         return self._replace(arguments=[*before, *self.command, *after])
 
     def without_switch(self, flag: str) -> TypedLine:

@@ -17,7 +17,7 @@ def sweep_refusal(
         flags += ["--send" if job.get("type") == "container" else "--project", folder]
     if is_in_file:
         flags += ["--set", "workspace=null"]
-    fresh = typed.without("--workspace").without("--project")
+    fresh = typed.without("--workspace", "--project")
     return Failure(
         "the jobs of a sweep can't share a workspace, because they would resume from each other's "
         "checkpoints",

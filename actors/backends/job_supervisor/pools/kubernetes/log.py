@@ -14,17 +14,19 @@ verify the kubelet's copy.
 from __future__ import annotations
 
 import asyncio
+import hashlib
+import re
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, Literal
 
 from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
-from actors.backends.job_supervisor.pools.kubernetes import sidecar_log
 from actors.backends.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import KubeletLog
 from actors.backends.job_supervisor.pools.kubernetes.log_reader import Sink
 from actors.backends.job_supervisor.pools.kubernetes.pod import JOB, SIDECAR, Pod
+from actors.backends.job_supervisor.pools.kubernetes.sidecar import query_of
 from actors.backends.job_supervisor.pools.kubernetes.volume_log import VolumeLog
 from actors.backends.job_supervisor.pools.port import Events, Handover
 from actors.core.supervisor.log_record import STDOUT
@@ -33,6 +35,8 @@ from actors.limits import KUBERNETES_LOG_STREAMS, KUBERNETES_SHORT_LOG_BYTES, KU
 UNREAD_END: Final = "lines may be missing here: the end of the log can't be read from the Pod"
 _AGAIN_S: Final = 1.0
 _POLL_S: Final = 5.0
+_SILENT_S: Final = 120.0  # twice as long as the sidecar follows a silent log
+_SUMMARY: Final = re.compile(r"log (\d{1,16}) ")  # begins a sidecar's termination message
 
 
 class LogConnections:
@@ -162,9 +166,17 @@ class PodLog:
 
     # -- the volume
 
-    async def _read_volume(self, volume: VolumeLog, mode: sidecar_log.LogMode) -> None:
+    async def _read_volume(
+        self, volume: VolumeLog, mode: Literal["follow", "poll", "rest"]
+    ) -> None:
+        async def take(data: bytes) -> None:
+            volume.feed(data)
+
         volume.begin()
-        await sidecar_log.read_log(self._api, self._pod, volume.position, mode, volume.feed)
+        query = query_of(("log", volume.position, mode), has_stdin=False)
+        code, errors = await self._api.execute(f"{self._pod.path}/exec", query, (), take, _SILENT_S)
+        if code or not volume.has_caught_up:
+            raise RejectedError(502, errors or "the sidecar's log has arrived incomplete")
 
     async def _finish_volume(self, volume: VolumeLog, start: int, pod: Pod) -> None:
         """A sidecar that exits leaves the log's size as its message, and a copy as its own log."""
@@ -173,12 +185,13 @@ class PodLog:
         exited = pod.container(SIDECAR).state.terminated
         if exited is None:
             await self._read_volume(volume, "rest")
-        elif (size := sidecar_log.log_size(exited.message)) is not None:
+        elif summary := _SUMMARY.match(exited.message):
+            size = int(summary[1])
             if volume.position < size <= KUBERNETES_SHORT_LOG_BYTES:
                 copy = bytearray()
                 query = {"container": SIDECAR, "limitBytes": str(size)}
                 await self._api.stream(f"{pod.path}/log", query, RESPONSE_S, copy.extend)
-                if sidecar_log.is_log(exited.message, copy):
+                if hashlib.sha256(copy).hexdigest() in exited.message:
                     self._wrote(start, 0, bytes(copy))
                     volume.position = size
             volume.skip_to(size, "the Pod ended before JobD could read them")

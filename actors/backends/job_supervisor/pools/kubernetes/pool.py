@@ -39,9 +39,9 @@ class KubernetesPool:
     enforces_timeouts = False  # the sidecar enforces `timeout`, but it can't see the log
 
     def __init__(self, frame: Configure, events: Events) -> None:
-        self._events = events
         self._loop = asyncio.new_event_loop()
-        self._requests: asyncio.Queue[Callable[[_Holder], None] | None] = asyncio.Queue()
+        self._requests: asyncio.Queue[tuple[str, Callable[[_Holder], None]] | None]
+        self._requests = asyncio.Queue()
         threading.Thread(target=self._run, args=(frame, events), daemon=True).start()
 
     def attach(self, handover: Handover) -> None:
@@ -58,23 +58,18 @@ class KubernetesPool:
 
     def close(self) -> None:
         """End the thread."""
-        self._send(None)
+        self._loop.call_soon_threadsafe(self._requests.put_nowait, None)
 
     def _ask(self, key: str, request: Callable[[_Holder], None]) -> None:
-        def ask(holder: _Holder) -> None:
-            with working_for(key, self._events):
-                request(holder)
-
-        self._send(ask)
-
-    def _send(self, request: Callable[[_Holder], None] | None) -> None:
-        self._loop.call_soon_threadsafe(self._requests.put_nowait, request)
+        self._loop.call_soon_threadsafe(self._requests.put_nowait, (key, request))
 
     def _run(self, frame: Configure, events: Events) -> None:
         async def serve() -> None:
             holder = _Holder(frame, events)
             while (request := await self._requests.get()) is not None:
-                request(holder)
+                key, carry_out = request
+                with working_for(key, events):
+                    carry_out(holder)
             await holder.close()
 
         with asyncio.Runner(loop_factory=lambda: self._loop) as runner:

@@ -31,6 +31,7 @@ class VolumeLog:
 
     def begin(self) -> None:
         """Begin another reading, at `position`."""
+        self.has_caught_up = False  # the reading so far ends with `open` or `ended`
         self._head = b""  # of an incomplete header
         self._due = 0  # bytes until the next header
         self._held, self._held_at = b"", self.position
@@ -39,6 +40,7 @@ class VolumeLog:
         """Take the next bytes of a reading. Raises RejectedError."""
         data, self._head = self._head + data, b""
         while data:
+            self.has_caught_up = False
             if self._due:
                 piece, data = data[: self._due], data[self._due :]
                 self._due -= len(piece)
@@ -61,7 +63,7 @@ class VolumeLog:
     def _take_header(self, header: re.Match[bytes]) -> None:
         if header[1] is None:
             self._pass_on(whole_lines=False)
-            self.has_ended = header[0] == b"ended\n"
+            self.has_caught_up, self.has_ended = True, header[0] == b"ended\n"
             return
         position, self._due = int(header[1]), int(header[2])
         if position != self._held_at + len(self._held):

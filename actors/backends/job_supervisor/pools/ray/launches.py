@@ -40,9 +40,11 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
     secrets = launch.secrets.by_variable
     datasets = [cast("wire.Dataset", msgspec.structs.asdict(dataset)) for dataset in pool.datasets]
     folder = attempt_of(Path(launch.folder or launch.checkpoint).parent.name) or key
-    files, state = digest, None
+    files, every_s = digest, pool.copy_every_ms / 1000
+    state: wire.State | None = None
     if launch.checkpoint:  # saved state belongs to one attempt
-        files, state = f"state of {key}", _state(handover, pool)
+        files, held = f"state of {key}", HeldState(handover)
+        state = {"folders": list(held.folders), "left_out": held.left_out, "copy_every_s": every_s}
     return {
         **program_of(launch),
         "environment": JOB_DEFAULTS | secrets | launch.environment | {"JOBD_ATTEMPT_KEY": key},
@@ -68,16 +70,7 @@ def launch_for_gateway(handover: Handover) -> wire.Launch:
         "folder": folder,
         "state": state,
         "folder_terms": pool.folder_terms,
-        "copy_every_s": pool.copy_every_ms / 1000,
-    }
-
-
-def _state(handover: Handover, pool: InPool) -> wire.State:
-    state = HeldState(handover)
-    return {
-        "folders": list(state.folders),
-        "left_out": state.left_out,
-        "copy_every_s": pool.copy_every_ms / 1000,
+        "copy_every_s": every_s,
     }
 
 
