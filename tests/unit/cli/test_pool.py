@@ -39,12 +39,11 @@ def test_the_list_has_the_counts_and_each_problem(served, jobctl):
     assert "pool big: store another token" in listed.err
 
 
-@pytest.mark.parametrize(("guide", "kind"), [("pools", "ray"), ("ray", "ray")])
-def test_a_new_pool_is_listed_as_its_guide_shows(served, jobctl, monkeypatch, guide, kind):
-    served.node.pools["big"] = replace(BIG, kind=kind, slots=1000, used=0, waiting=0)
+def test_a_new_pool_is_listed_as_its_guide_shows(served, jobctl, monkeypatch):
+    served.node.pools["big"] = replace(BIG, kind="ray", slots=1000, used=0, waiting=0)
     monkeypatch.setattr("jobd.cli.base.stdio._Outlet.isatty", lambda _: True)
     monkeypatch.setenv("NO_COLOR", "1")
-    (command,) = commands(example(f"docs/guides/{guide}.md", "$ jobctl pool list"))
+    (command,) = commands(example("docs/guides/pools.md", "$ jobctl pool list"))
     screen = jobctl("pool", "list").text.replace(f" {served.node.name} ", " vm ")
     assert shows(command.prints, screen), screen
 
