@@ -12,7 +12,7 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.javascript.stack import engine_stack_bytes
+from actors.runners.javascript.stack import engine_stack_bytes
 from jobd.notices import log_notice, reporting_to
 from jobd.system.user_folders import cache_folder
 from tests.support.forking import commands

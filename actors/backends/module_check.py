@@ -13,7 +13,7 @@ import msgspec
 
 from actors.errors import Unavailable
 
-_PROGRAM: Final = ("-I", "-m", "actors.backends.javascript.check")
+_PROGRAM: Final = ("-I", "-m", "actors.runners.javascript.check")
 _CPU_S: Final = 20  # a module is judged by its CPU time, which the node's load does not change
 _ANSWER_S: Final = 60.0
 _FAILED: Final = "the JavaScript engine crashed while it compiled the module"

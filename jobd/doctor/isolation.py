@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from actors.backends.bubblewrap import NAME, NEW_NAMESPACES, find_tool
-from actors.backends.job_supervisor.commands.probe import PROBE_S, failure_of_own_python
 from actors.core.supervisor.isolation import ISOLATED_JOBS
+from actors.runners.job_supervisor.commands.probe import PROBE_S, failure_of_own_python
 from jobd.api.views.diagnosis_views import Finding
 from jobd.config import Config
 from jobd.doctor.apparmor import namespace_remedy

@@ -15,7 +15,7 @@ from actors.errors import Unavailable
 from jobd.ui.export import is_skipped
 from jobd.ui.npm import Npm, has_system_node
 
-LIBRARIES: Final = Path(__file__).parents[2] / "actors/backends/javascript/libraries"
+LIBRARIES: Final = Path(__file__).parents[2] / "actors/runners/javascript/libraries"
 _LOCK: Final = "package-lock.json"
 _FILES: Final = {  # each package's only file that jobs need
     "base64-js": "index.js",

@@ -15,13 +15,13 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.logs.job_log_summaries import LogSummaries
 from actors.backends.logs.job_logs import JobLogs
 from actors.core.disk.ports import LogPage
 from actors.core.gpu.meter import GpuMeter
 from actors.core.metrics.summary import ReadMetrics
 from actors.core.supervisor.log_record import STDERR, LogRecord
+from actors.runners.job_supervisor.log_writer import LogWriter
 from jobd.api.jobs.log_search import LineFilter, last_lines
 from tests.bench.processes import rss_mib
 from tests.bench.report import Report

@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from actors.backends.javascript.messages import Run
+from actors.runners.javascript.messages import Run
 from tests.bench import bench_jobs, test262
 from tests.bench.bench_chain import chain_of, run_pipeline
 from tests.bench.engines import Boa, Engine, Worker

@@ -17,9 +17,9 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from actors.backends.job_supervisor.client import SupervisorClient
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import Ack, Exited, Start, SupervisorFrame
+from actors.runners.job_supervisor.client import SupervisorClient
 from tests.bench.bare_spawn import TRUE, bare_spawn
 from tests.bench.processes import cpu_s
 from tests.bench.report import Report

@@ -9,8 +9,8 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from actors.backends.javascript.messages import Ended, FromWorker, Log, Run
 from actors.core.supervisor.supervisor_protocol import FrameReader, encode_frame
+from actors.runners.javascript.messages import Ended, FromWorker, Log, Run
 from tests.bench.environments import interpreter
 
 BOA: Final = "boabem==0.4.0"
@@ -51,7 +51,7 @@ class Worker(Engine):
     """A worker process, as the job supervisor starts it."""
 
     def _spawn(self, descriptor: int) -> subprocess.Popen[bytes]:
-        command = [sys.executable, "-I", "-m", "actors.backends.javascript", str(_MEMORY)]
+        command = [sys.executable, "-I", "-m", "actors.runners.javascript", str(_MEMORY)]
         return subprocess.Popen(command, stdin=descriptor, env={})
 
     def run(self, run: Run) -> tuple[Ended, str]:

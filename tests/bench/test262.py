@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
-from actors.backends.javascript.messages import Ended, Run
+from actors.runners.javascript.messages import Ended, Run
 from tests.bench.engines import BOA, Boa, Engine, Worker
 
 PAGE: Final = Path("docs/reference/test262.md")

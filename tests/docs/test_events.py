@@ -57,7 +57,7 @@ def test_a_filter_accepts_every_documented_reason() -> None:
 
 
 def test_every_javascript_constant_has_a_row() -> None:
-    source = (ROOT / "actors/backends/javascript/web/jobd.js").read_text("utf-8")
+    source = (ROOT / "actors/runners/javascript/web/jobd.js").read_text("utf-8")
     nouns = re.findall(r'(\w+): "(.+)"', source.split("const EVENTS = {")[1].split("}")[0])
     types = {f"jobd:{noun}:{word}" for noun, words in nouns for word in words.split()}
     assert "jobd:job:failed" in types

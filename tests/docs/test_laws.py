@@ -22,9 +22,9 @@ BREAKS = (
     ("actors/core/planted.py", "import actors.runtime", "Packages of actors import only"),
     ("actors/runtime/planted.py", "from actors import store", "Packages of actors import only"),
     (
-        "actors/backends/job_supervisor/planted.py",
+        "actors/backends/disks/planted.py",
         "import actors.runtime",
-        "Backends import the ports of core",
+        "Backends and runners import the ports of core",
     ),
     ("jobd/planted.py", "import actors.backends", "Only jobd.node.wiring imports backends"),
     (
@@ -33,10 +33,11 @@ BREAKS = (
         "core, files, the runtime, the API and functions",
     ),
     (
-        "actors/backends/job_supervisor/planted.py",
+        "actors/backends/disks/planted.py",
         "import actors.backends.directories.work_directories",
-        "Backends have no import cycles",
+        "Backends and runners have no import cycles",
     ),
+    ("actors/backends/planted.py", "import actors.runners", "Packages of actors import only"),
     ("actors/core/spec/planted.py", "import time", "core and model use no clock"),
     ("actors/model/planted.py", "import os.path", "core and model use no clock"),
     ("jobd/node/planted.py", "import docker", "docker, quickjs, pynvml, duckdb"),

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from actors import limits
-from actors.backends.job_supervisor.endpoint import socket_path, used_seats
 from actors.backends.machine.proc import name_of
+from actors.backends.spool.endpoint import socket_path, used_seats
 from actors.core.spec.job_types import JOB_TYPES
 from jobd.system.machine import MACHINE_HEADER, this_machine
 from jobd.system.process_tree import below

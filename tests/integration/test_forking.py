@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.environment import base_environment
+from actors.runners.job_supervisor.environment import base_environment
 from tests.integration.node_process import until
 from tests.support.forking.commands import forked, pid_of_fork
 from tests.support.forking.server import _Fork, _Server
@@ -27,7 +27,7 @@ def start(folder, code, flag="-m", *, is_real=False):
     (folder / "program.py").write_text(code)
     program = "program" if flag == "-m" else code
     real, variables = [sys.executable, flag, program, "a b", ""], {"WORD": "é="}
-    command = real if is_real else forked(real, variables, "actors.backends.job_supervisor")
+    command = real if is_real else forked(real, variables, "actors.runners.job_supervisor")
     assert (command == real) == is_real
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     return subprocess.Popen(command, cwd=folder, env=variables, umask=0o027, **pipes)
@@ -72,5 +72,5 @@ def test_a_variable_that_only_a_new_interpreter_reads_causes_a_real_start():
 
 
 def test_a_job_supervisor_is_forked_with_the_variables_that_a_node_gives_it():
-    command = [sys.executable, "-I", "-m", "actors.backends.job_supervisor"]
+    command = [sys.executable, "-I", "-m", "actors.runners.job_supervisor"]
     assert forked(command, base_environment(os.environ)) != command

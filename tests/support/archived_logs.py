@@ -7,12 +7,12 @@ from pathlib import Path
 
 import msgspec
 
-from actors.backends.job_supervisor.log_writer import LogWriter
 from actors.backends.logs.job_logs import JobLogs
 from actors.core.retention.logs import surplus_logs
 from actors.core.supervisor.log_record import STDOUT
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.core.worth import Result
+from actors.runners.job_supervisor.log_writer import LogWriter
 
 
 def key(job: str) -> str:

@@ -32,7 +32,7 @@ from actors.backends.job_files.sent_files import (
     stamps_in,
 )
 from actors.backends.job_files.updater import Updater
-from actors.backends.job_supervisor.work_files import file_clock_ns
+from actors.backends.job_files.work_files import file_clock_ns
 from actors.core.files.listing import FileEntry
 from actors.core.files.nesting import is_inside
 from actors.core.files.sending import Sending

@@ -24,7 +24,7 @@ import msgspec
 
 from actors.backends.disks.disk import check_room, refusing, sync_path
 from actors.backends.disks.syncfs import sync_file_system
-from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
+from actors.backends.spool.spool import PASSABLE, attempt_of, directory_name
 from actors.core.files.listing import FileEntry, Read, is_digest
 from actors.core.files.tree_port import Tree
 from actors.core.files.work_port import FILES, Check

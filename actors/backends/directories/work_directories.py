@@ -57,9 +57,9 @@ from actors.backends.job_files.secret_files import (
     write_secret_files,
 )
 from actors.backends.job_files.sent_files import note_sent
-from actors.backends.job_supervisor.spool import PASSABLE, attempt_of, directory_name
-from actors.backends.job_supervisor.succession import boot_id
-from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
+from actors.backends.job_files.work_files import file_clock_ns, write_files
+from actors.backends.machine.boot import boot_id
+from actors.backends.spool.spool import PASSABLE, attempt_of, directory_name
 from actors.core.files.kept import (
     WORKSPACE,
     is_workspace,

@@ -7,8 +7,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from actors.backends.disk_users.directories import size_of
-from actors.backends.python.environments.cache import CACHE, used_wheels
-from actors.backends.python.environments.retention import (
+from actors.core.disk.disk_users import DiskItem, RunningJobs
+from actors.core.supervisor.isolation import ISOLATED_HOMES, isolation_scope
+from actors.errors import Conflict
+from actors.model.spec import JobSpec
+from actors.runners.python.environments.cache import CACHE, used_wheels
+from actors.runners.python.environments.retention import (
     InUse,
     delete_environment,
     exclusively,
@@ -16,10 +20,6 @@ from actors.backends.python.environments.retention import (
     last_used_ms,
     trim_cache,
 )
-from actors.core.disk.disk_users import DiskItem, RunningJobs
-from actors.core.supervisor.isolation import ISOLATED_HOMES, isolation_scope
-from actors.errors import Conflict
-from actors.model.spec import JobSpec
 
 
 class Environments:

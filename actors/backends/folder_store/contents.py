@@ -19,7 +19,7 @@ from actors.backends.engines.engine_files import Connect, has_private_files, thr
 from actors.backends.engines.owners import open_to_node
 from actors.backends.job_files.secret_files import delete_secret_files, secret_paths
 from actors.backends.job_files.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
-from actors.backends.job_supervisor.work_files import write_files
+from actors.backends.job_files.work_files import write_files
 from actors.backends.moving.departure import Departure, Snapshot, stamps_of
 from actors.backends.reports.cache_report import read_cache_report
 from actors.backends.reports.copy_report import read_report

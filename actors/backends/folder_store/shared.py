@@ -33,8 +33,8 @@ from actors.backends.job_files.sent_files import (
     stamp_at,
     stamp_of,
 )
-from actors.backends.job_supervisor.spool import PASSABLE
-from actors.backends.job_supervisor.work_files import file_clock_ns, write_files
+from actors.backends.job_files.work_files import file_clock_ns, write_files
+from actors.backends.spool.spool import PASSABLE
 from actors.core.files.listing import Read
 from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.patterns import Patterns

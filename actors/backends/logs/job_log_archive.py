@@ -19,7 +19,7 @@ import google_crc32c
 import msgspec
 
 from actors.backends.disks.file_copy import copy_segments, link
-from actors.backends.job_supervisor.spool import (
+from actors.backends.spool.spool import (
     chunk_name,
     chunks_behind,
     chunks_of,

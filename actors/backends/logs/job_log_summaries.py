@@ -16,9 +16,9 @@ import msgspec
 
 from actors import limits
 from actors.backends.disks.disk import refusing
-from actors.backends.job_supervisor.spool import chunks_of
 from actors.backends.logs.job_log_archive import SUMMARY_FILE, Archived, Part
 from actors.backends.logs.job_logs import JobLogs
+from actors.backends.spool.spool import chunks_of
 from actors.core.gpu.meter import GpuMeter
 from actors.core.metrics.summary import AttemptMetrics, LogSummary, ReadMetrics
 from actors.core.metrics.usage import UsageHistory, UsageSampled

@@ -29,8 +29,9 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.disks.disk import refusing
-from actors.backends.job_supervisor.endpoint import pool_directory
-from actors.backends.job_supervisor.spool import (
+from actors.backends.logs.job_log_archive import Archive, Archived
+from actors.backends.spool.endpoint import pool_directory
+from actors.backends.spool.spool import (
     attempt_of,
     chunk_name,
     chunks_behind,
@@ -39,7 +40,6 @@ from actors.backends.job_supervisor.spool import (
     logged_seq,
     read_exit,
 )
-from actors.backends.logs.job_log_archive import Archive, Archived
 from actors.core.disk.ports import LogPage, StoredLog
 from actors.core.disk.voter_copies import RUNNING_LOG
 from actors.core.spec.job_types import JOB_TYPES

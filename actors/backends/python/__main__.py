@@ -1,80 +1,8 @@
-"""`python -m actors.backends.python`: the fork server for one module of Python jobs.
-
-With a file descriptor or a path as its argument, it is instead the new interpreter of one attempt.
-"""
+"""A job supervisor of 0.9.0 starts the processes of Python jobs by this name."""
 
 from __future__ import annotations
 
-import json
-import os
-import socket
-import sys
-from functools import partial
-from typing import Any, Final, NoReturn
-
-from actors.backends.fork_server.server import Run, serve
-from actors.backends.python import hold_environment
-from actors.backends.python.job_module import JobModule
-from actors.backends.python.preloading import needs_new_interpreter, renew
-from actors.backends.python.running import run
-from actors.core.python.preload import NONE, trusted_packages
-from actors.core.python.variables import WORKER
-
-# The modules that each attempt with a feature would otherwise load. Sockets use the codec.
-_IMPORTS: Final = {
-    "durable": "import actors.backends.python.durable, encodings.idna\n"
-    "import jobd.functions.recorded_step, jobd.functions.step",
-    "worker": "import actors.backends.python.worker",
-    "setup": "import pkgutil",
-    "convert": "import actors.backends.python.converting",
-}
-
-
-def _load(what: Any, preload: bool) -> Run:
-    choice = what["preload"]
-    trusted = trusted_packages(choice)
-    if choice == NONE or needs_new_interpreter(what["code"], trusted):
-        return partial(_run_anew, what)
-    module = JobModule(what["module"], what["code"])
-    if preload:
-        own_imports = "\n".join(line for key, line in _IMPORTS.items() if what.get(key))
-        module.preload(trusted, own_imports, has_setup=bool(what.get("setup")))
-
-    def run_forked(call: Any) -> NoReturn:
-        renew()
-        _run(module, call)
-
-    return run_forked
-
-
-def _run_anew(what: Any, call: Any) -> NoReturn:
-    """Replace the attempt's process, which has its limits and variables, by a new interpreter."""
-    job = json.dumps([what["module"], what["code"], call]).encode()
-    # A pipe would count towards the user's quota, and a file towards the job's limit `fsize`.
-    theirs, ours = socket.socketpair()
-    ours.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, len(job))  # nobody reads it yet
-    ours.setblocking(False)
-    ours.sendall(job)
-    theirs.set_inheritable(True)
-    os.execv(sys.executable, [*sys.orig_argv, str(theirs.fileno())])  # noqa: S606
-
-
-def _run_from(source: str) -> NoReturn:
-    with open(int(source) if source.isdecimal() else source, "rb") as file:  # noqa: PTH123
-        path, code, call = json.load(file)
-    _run(JobModule(path, code), call)
-
-
-def _run(module: JobModule, call: Any) -> NoReturn:
-    if WORKER not in os.environ:
-        run(module, call)
-    from actors.backends.python.worker import work
-
-    work(module)
-
+import runpy
 
 if __name__ == "__main__":
-    hold_environment()
-    if sys.argv[1:]:
-        _run_from(sys.argv[1])
-    serve(_load)
+    runpy.run_module("actors.runners.python", run_name="__main__", alter_sys=True)

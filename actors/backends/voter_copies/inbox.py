@@ -11,10 +11,10 @@ from typing import Final
 
 from actors import limits
 from actors.backends.disks.disk import refusing
-from actors.backends.job_supervisor.spool import chunk_name, chunks_of
 from actors.backends.logs.job_log_archive import Archive, Archived, Part
 from actors.backends.logs.job_logs import INCOMING, incoming_copy
 from actors.backends.logs.output_files import OutputFiles, sha256_of
+from actors.backends.spool.spool import chunk_name, chunks_of
 from actors.core.disk.usage import DiskUsage
 from actors.core.disk.voter_copies import (
     RUNNING_LOG,

@@ -34,9 +34,12 @@ def {function}():
     {lookup}
     return output
 """
-_IMPORT_CHECK: Final = "actors.backends.python.import_check"
+_IMPORT_CHECK: Final = "actors.runners.python.import_check"
 _LOOKUP: Final = """
-    from {import_check} import check_imports
+    try:
+        from {import_check} import check_imports
+    except ModuleNotFoundError:  # the job runs with JobD 0.9.0
+        from actors.backends.python.import_check import check_imports
     functions = [{module} + name if name[0] == "." else name for name in {functions!r}]
     try:
         output.append(check_imports(functions, __file__.removesuffix({path!r})))

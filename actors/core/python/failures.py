@@ -9,6 +9,8 @@ from typing import Any, Final
 
 FATAL: Final = "fatal"  # the reason of a failure that the function has declared final
 DISCARDED_CHANGES: Final = "discarded_changes"  # a reason, and its code for `ignore`
+# With these reasons a Python job may fail, besides `exit`.
+REASONS: Final = ("input", "output", FATAL, DISCARDED_CHANGES)
 HAS_PYTHON: Final = "; the job has Python "  # after a syntax error, and before a version
 _RETRY_AFTER: Final = "retry_after_"  # with milliseconds; in a detail, digits may be masked
 _DAMAGE: Final = (

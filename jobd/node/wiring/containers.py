@@ -10,10 +10,10 @@ from typing import Final
 
 from actors.backends.engines.container_engine import closed_folder, find_engine, lacks_extra
 from actors.backends.engines.engine_address import socket_of
-from actors.backends.job_supervisor.seats import Seats
 from actors.core.supervisor.supervisor_protocol import NodeFrame, Welcome
 from actors.errors import Unavailable
 from actors.model.extras import CRI
+from actors.runners.job_supervisor.seats import Seats
 
 _LOOK_S: Final = 2.0
 _IDLE_LOOK_S: Final = 10.0  # without a supervisor; the next connection looks at once

@@ -14,12 +14,10 @@ from msgspec.structs import replace
 
 from actors import addresses, limits
 from actors.backends.engines.container_engine import engine_sockets
-from actors.backends.job_supervisor.client import SupervisorClient
-from actors.backends.job_supervisor.endpoint import may_hold_attempts, pool_directory
-from actors.backends.job_supervisor.seats import Seats
 from actors.backends.machine import machine_size
 from actors.backends.machine.devices import find_devices
 from actors.backends.machine.sleep_lock import LogindLock
+from actors.backends.spool.endpoint import may_hold_attempts, pool_directory
 from actors.core.cluster.absence import profile_of
 from actors.core.cluster.peers import Peers
 from actors.core.gpu.measurement import GpuProbe
@@ -48,6 +46,8 @@ from actors.folders.windows_drive import windows_drive
 from actors.model.gpu import Card
 from actors.model.node import NodeRecord
 from actors.model.spec import PROCESS_TYPES, pool_executor
+from actors.runners.job_supervisor.client import SupervisorClient
+from actors.runners.job_supervisor.seats import Seats
 from actors.runtime import LoopHost
 from jobd.config import ExecutionSection, NodeSection
 from jobd.dev.free_port import free_port
@@ -65,7 +65,7 @@ from jobd.node.wiring.working_directories import start_working_directories
 from jobd.system.machine import this_machine
 
 _log: Final = logging.getLogger(__name__)
-_POOL_RUNNER: Final = "actors.backends.job_supervisor.pools.runner:Pools"
+_POOL_RUNNER: Final = "actors.runners.job_supervisor.pools.runner:Pools"
 
 
 def start_execution(

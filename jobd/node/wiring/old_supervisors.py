@@ -16,12 +16,12 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses
-from actors.backends.job_supervisor.endpoint import LOCKS, may_hold_attempts
-from actors.backends.job_supervisor.origin import is_from_elsewhere
-from actors.backends.job_supervisor.spool import attempt_of
+from actors.backends.spool.endpoint import LOCKS, may_hold_attempts
+from actors.backends.spool.spool import attempt_of
 from actors.core.spec.job_types import JOB_TYPES
 from actors.execution.pool_link import PoolLink
 from actors.execution.supervisor_link import LinkLost, SupervisorLink
+from actors.runners.job_supervisor.origin import is_from_elsewhere
 from actors.runtime import LoopHost
 from jobd.node.wiring.actors import PinnedActors
 from jobd.system.process_tree import holds

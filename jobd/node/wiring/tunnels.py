@@ -7,9 +7,8 @@ from functools import partial
 from pathlib import Path
 
 from actors import addresses
-from actors.backends.job_supervisor.client import connect_shell
-from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.machine.listeners import ProcListeners, network_id
+from actors.backends.spool.spool import directory_name
 from actors.core.cluster.peers import Peers
 from actors.core.server.stopping import Served
 from actors.core.spec.job_types import JOB_TYPES
@@ -18,6 +17,7 @@ from actors.core.supervisor.supervisor_protocol import Held
 from actors.core.tunnel import ActorDoor, Port, ServerPort, Shell, Target
 from actors.execution.supervisor_link import SupervisorLink
 from actors.model.used_image import UsedImage
+from actors.runners.job_supervisor.client import connect_shell
 from actors.runtime import LoopHost
 from jobd.api.gateway.gateway import Gateway
 from jobd.config_sections.cluster import from_this_machine

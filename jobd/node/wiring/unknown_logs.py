@@ -15,8 +15,8 @@ from typing import Final
 from actors import addresses, limits
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.disks.file_copy import link
-from actors.backends.job_supervisor.spool import attempt_of, directory_name
 from actors.backends.logs.output_files import OutputFiles
+from actors.backends.spool.spool import attempt_of, directory_name
 from actors.core.disk.ports import LogPage
 from actors.core.files.listing import Summary
 from actors.core.job.outages.carryover import HeldFiles, held_logs, keep_files

@@ -125,7 +125,7 @@ def open_folders(
 
 def _volumes(sockets: Sequence[str], data: Path) -> KeptVolumes:
     """Connect to Docker or Podman, from a thread. Only then does the node import their package."""
-    from actors.backends.job_supervisor.containers.docker.kept_volumes import DockerVolumes
+    from actors.runners.job_supervisor.containers.docker.kept_volumes import DockerVolumes
 
     if (address := asyncio.run(find_engine(filterfalse(is_cri, sockets)))) is None:
         raise Unavailable(

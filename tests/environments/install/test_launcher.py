@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.origin import _packages
 from actors.model.codec import SCHEMA
+from actors.runners.job_supervisor.origin import _packages
 from jobd.upgrade.state import Setup, State, begun, on_trial
 from jobd.upgrade.state_file import read_state, releases_folder, write_state
 from tests.environments.install.archives import archive, environment

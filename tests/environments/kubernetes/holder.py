@@ -5,13 +5,13 @@ from collections import defaultdict
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes.manifest import Holder as Names
-from actors.backends.job_supervisor.pools.kubernetes.pool import KubernetesPool
-from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.supervisor.launch import Container, InPool, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure
+from actors.runners.job_supervisor.pools.kubernetes.manifest import Holder as Names
+from actors.runners.job_supervisor.pools.kubernetes.pool import KubernetesPool
+from actors.runners.job_supervisor.pools.port import Handover
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until
 

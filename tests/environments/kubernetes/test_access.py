@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from actors.backends.job_supervisor.pools.errors import PoolError
-from actors.backends.job_supervisor.pools.kubernetes import access
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.errors import PoolError
+from actors.runners.job_supervisor.pools.kubernetes import access
 from tests.integration.node_process import until
 from tests.unit.kubernetes.kubeconfigs import plugin, write
 

@@ -6,10 +6,10 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes.script import TOP
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import FolderTerms, Work
+from actors.runners.job_supervisor.pools.kubernetes.script import TOP
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from tests.environments.kubernetes.holder import launch_of
 
 pytestmark = pytest.mark.timeout(400)

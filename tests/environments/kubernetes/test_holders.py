@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.manifest import pod_manifest
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.limits import KUBERNETES_REQUESTS
+from actors.runners.job_supervisor.pools.kubernetes.manifest import pod_manifest
 from tests.environments.kubernetes.holder import ADOPTED, WITHOUT_SHELL, launch_of, touch
 from tests.environments.pools.scenarios import numbers
 from tests.integration.node_process import until
@@ -142,7 +142,7 @@ def test_a_log_is_exact_through_an_outage_of_the_api_server(holder, cluster):
 
 def test_logs_beyond_the_limit_of_streams_are_polled(hold, cluster, monkeypatch):
     monkeypatch.setattr(
-        "actors.backends.job_supervisor.pools.kubernetes.log.KUBERNETES_LOG_STREAMS", 1
+        "actors.runners.job_supervisor.pools.kubernetes.log.KUBERNETES_LOG_STREAMS", 1
     )
     holder = hold()
     keys = [holder.run(COUNTS, container=each) for each in [None, WITHOUT_SHELL] * 2]

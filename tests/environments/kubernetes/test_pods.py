@@ -6,9 +6,9 @@ from unittest import mock
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes import attempt, signals
-from actors.backends.job_supervisor.pools.port import CTRL_C_KILL
 from actors.core.supervisor.launch import FolderTerms, SecretValues
+from actors.runners.job_supervisor.pools.kubernetes import attempt, signals
+from actors.runners.job_supervisor.pools.port import CTRL_C_KILL
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until

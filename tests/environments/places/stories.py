@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from subprocess import check_call
 
-from actors.backends.job_supervisor.pools.kubernetes.default_image import default_image
 from actors.folders.uv_program import find_uv
+from actors.runners.job_supervisor.pools.kubernetes.default_image import default_image
 from tests.environments.pools.engine import started
 from tests.environments.pools.kubernetes_engine import Kubernetes
 from tests.integration.containers.engines import running_engine

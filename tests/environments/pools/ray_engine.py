@@ -18,11 +18,11 @@ from typing import Any
 
 import msgspec
 
-from actors.backends.job_supervisor.pools.ray.locator import Locator
-from actors.backends.ray_gateway.wire import connect
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure
+from actors.runners.job_supervisor.pools.ray.locator import Locator
+from actors.runners.ray_gateway.wire import connect
 from tests.environments.pools.pool_node import POOL, PoolNode
 from tests.support.parts import need
 

@@ -224,7 +224,7 @@ class TestFaults(scenarios.Faults):
         node.await_line(running, b"ready")
         waiting = node.run("true", resources={"cpu": 3})
         until(lambda: "3 CPUs free" in node.why(waiting))
-        (gateway,) = ray.processes("cmdline", b"-m\0actors.backends.ray_gateway")
+        (gateway,) = ray.processes("cmdline", b"-m\0actors.runners.ray_gateway")
         os.kill(gateway, signal.SIGKILL)
         until(node.problem)
         until(lambda: "its gateway has ended" in node.why(running), 120)

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.timeout(900)
 
 LIMIT_BYTES, THRESHOLD = 4 * 2**30, 0.7
 CGROUPS = Path("/sys/fs/cgroup/memory")
-GATEWAY = b"-m\0actors.backends.ray_gateway"
+GATEWAY = b"-m\0actors.runners.ray_gateway"
 HOLDS = "import time; held = b'x' * {}; print('ready', flush=True); time.sleep(600)"
 GREEDY = (
     "import time; held = [(b'x' * 10**7, time.sleep(0.01)) for _ in range(300)]; time.sleep(600)"

@@ -25,7 +25,7 @@ from tests.support.jobctl import Laptop
 pytestmark = pytest.mark.timeout(900)
 
 GUIDE = "docs/guides/ray.md"
-GATEWAY = b"-m\0actors.backends.ray_gateway\0"
+GATEWAY = b".ray_gateway\0"  # 0.9.0 has it in another package
 TRAIN = b"mkdir ckpt; echo saved >ckpt/last.pt; sleep 600; mkdir model\n"
 RESUMABLE = {"checkpoint": {"folder": True}, "resources": {"gpu": 1}}
 

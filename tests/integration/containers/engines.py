@@ -17,7 +17,7 @@ from pathlib import Path
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import Cri, CriError, info_of
-from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL, name_of
+from actors.runners.job_supervisor.containers.engine import ATTEMPT_LABEL, name_of
 from tests.docs.pages import ROOT
 from tests.integration.node_process import until
 from tests.support.parts import need

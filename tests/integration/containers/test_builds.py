@@ -13,9 +13,9 @@ from contextlib import suppress
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker.kept_volumes import EMPTY_IMAGE
-from actors.backends.job_supervisor.containers.images import Images
-from actors.backends.job_supervisor.containers.open_engine import open_engine
+from actors.runners.job_supervisor.containers.docker.kept_volumes import EMPTY_IMAGE
+from actors.runners.job_supervisor.containers.images import Images
+from actors.runners.job_supervisor.containers.open_engine import open_engine
 from jobd.client import Client
 from tests.integration.containers.builds import (
     LOGIN,

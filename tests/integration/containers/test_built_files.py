@@ -9,13 +9,13 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker.client import Client
-from actors.backends.job_supervisor.containers.docker.contents import DockerContents
-from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL
-from actors.backends.job_supervisor.containers.places import Places
-from actors.backends.job_supervisor.containers.writes import Outcome, Writes
 from actors.model import keys as store_keys
 from actors.model.build import BuildKeys
+from actors.runners.job_supervisor.containers.docker.client import Client
+from actors.runners.job_supervisor.containers.docker.contents import DockerContents
+from actors.runners.job_supervisor.containers.engine import ATTEMPT_LABEL
+from actors.runners.job_supervisor.containers.places import Places
+from actors.runners.job_supervisor.containers.writes import Outcome, Writes
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.engines import IMAGE
 from tests.integration.containers.kills import running_job

@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_supervisor.containers.images import Images
-from actors.backends.job_supervisor.containers.open_engine import open_engine
+from actors.runners.job_supervisor.containers.images import Images
+from actors.runners.job_supervisor.containers.open_engine import open_engine
 from tests.docs.pages import ROOT, blocks
 from tests.docs.session import environment, run, sessions
 from tests.integration.containers.engines import Engine

@@ -6,8 +6,8 @@ import os
 import sys
 from pathlib import Path
 
-from actors.backends.job_supervisor.__main__ import _containers
 from actors.core.supervisor.launch import Container, Launch
+from actors.runners.job_supervisor.__main__ import _containers
 from tests.integration.containers.engines import IMAGE
 from tests.integration.supervisor.faulty import COMMON, check
 

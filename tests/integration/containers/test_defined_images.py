@@ -7,9 +7,9 @@ import os
 
 import pytest
 
-from actors.backends.job_supervisor.containers.images import Images
-from actors.backends.job_supervisor.containers.open_engine import open_engine
 from actors.backends.reports.defined_images import DefinedImages
+from actors.runners.job_supervisor.containers.images import Images
+from actors.runners.job_supervisor.containers.open_engine import open_engine
 from tests.integration.containers.builds import RANDOM, printed, project
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import ended

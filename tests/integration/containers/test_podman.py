@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker import creation
-from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
-from actors.backends.job_supervisor.containers.docker.files import files
-from actors.backends.job_supervisor.containers.engine import EngineAwayError
 from actors.core.supervisor.launch import Container, Launch
+from actors.runners.job_supervisor.containers.docker import creation
+from actors.runners.job_supervisor.containers.docker.engine import DockerEngine
+from actors.runners.job_supervisor.containers.docker.files import files
+from actors.runners.job_supervisor.containers.engine import EngineAwayError
 from tests.integration.containers import builds
 from tests.integration.containers.engines import IMAGE, Engine, running_engine
 from tests.integration.containers.jobs import ended

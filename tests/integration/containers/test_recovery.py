@@ -13,10 +13,10 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker.engine import DockerEngine
-from actors.backends.job_supervisor.containers.engine import name_of
-from actors.backends.job_supervisor.containers.open_engine import open_engine
 from actors.core.supervisor.launch import Container, Launch
+from actors.runners.job_supervisor.containers.docker.engine import DockerEngine
+from actors.runners.job_supervisor.containers.engine import name_of
+from actors.runners.job_supervisor.containers.open_engine import open_engine
 from tests.integration.containers.campaign import Campaign
 from tests.integration.containers.engines import IMAGE, Engine
 from tests.integration.containers.jobs import lines, submit

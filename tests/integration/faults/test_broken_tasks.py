@@ -22,7 +22,7 @@ async def broken(*_):
     ("imported", "broken"),
     [
         (
-            "from actors.backends.job_supervisor.client import SupervisorClient",
+            "from actors.runners.job_supervisor.client import SupervisorClient",
             "SupervisorClient.connect",
         ),
         ("from jobd.node.serving.audit import NodeAudit", "NodeAudit._write"),

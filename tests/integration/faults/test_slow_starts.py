@@ -12,11 +12,11 @@ from functools import partial
 import pytest
 
 from actors.backends.disks.disk import disk_usage
-from actors.backends.job_supervisor import client
 from actors.core.history.history import Position
 from actors.core.history.history_port import Where
 from actors.errors import Unavailable
 from actors.history.store import WRITER
+from actors.runners.job_supervisor import client
 from actors.runtime import LoopHost
 from jobd.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id

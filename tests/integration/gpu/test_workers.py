@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.backends.machine.proc import name_of
+from actors.runners.job_supervisor.process_tree import descendants_of
 from tests.integration.gpu.worker_node import card, is_gone, output, with_gpu
 from tests.integration.isolation.conftest import new_node
 from tests.integration.node_process import NodeProcess, until

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from actors.backends import bubblewrap
-from actors.backends.job_supervisor.commands.probe import failure_of
-from actors.backends.job_supervisor.commands.sandbox import Sandbox
 from actors.core.supervisor.launch import Isolation, Volume
+from actors.runners.job_supervisor.commands.probe import failure_of
+from actors.runners.job_supervisor.commands.sandbox import Sandbox
 from jobd.doctor.isolation import obstacle
 from tests.integration.isolation.conftest import need_isolation
 

@@ -10,10 +10,10 @@ import sys
 import pytest
 
 from actors.backends import bubblewrap
-from actors.backends.job_supervisor.commands.cgroup import Cgroups
-from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.machine.connection_user import may_be_isolated
 from actors.backends.machine.proc import name_of
+from actors.runners.job_supervisor.commands.cgroup import Cgroups
+from actors.runners.job_supervisor.process_tree import descendants_of, kill_all
 from tests.integration.isolation.conftest import need_isolation, new_node
 from tests.integration.job_files.conftest import kept_files
 from tests.integration.node_process import until

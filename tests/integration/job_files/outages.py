@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from actors.backends.job_supervisor.succession import boot_id
+from actors.backends.machine.boot import boot_id
 from actors.core.spec.job_types import JOB_TYPES
 from jobd.client import Client
 from tests.integration.job_files.conftest import upload

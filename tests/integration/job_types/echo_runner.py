@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from actors.backends.job_supervisor.attempt import NEVER
-from actors.backends.job_supervisor.spool import Spawned
+from actors.backends.spool.spool import Spawned
 from actors.core.supervisor.log_record import STDOUT
+from actors.runners.job_supervisor.attempt import NEVER
 
 
 class Echoes:

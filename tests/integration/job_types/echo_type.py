@@ -32,5 +32,5 @@ ECHO = JobType(
     rules=None,
     launch=_launch,
     directory="echoes",
-    runner="actors.backends.job_supervisor.echo_runner:Echoes",
+    runner="actors.runners.job_supervisor.echo_runner:Echoes",
 )

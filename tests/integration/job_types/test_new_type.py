@@ -23,7 +23,7 @@ def _install_echo(place):
     package = Path(shutil.copytree(Path(actors.__file__).parent, place / "actors"))
     here = Path(__file__).parent
     shutil.copy(here / "echo_type.py", package / "core/spec/job_types/echo.py")
-    shutil.copy(here / "echo_runner.py", package / "backends/job_supervisor")
+    shutil.copy(here / "echo_runner.py", package / "runners/job_supervisor")
     table = package / "core/spec/job_types/__init__.py"
     registered = table.read_text().replace(" in (COMMAND, ", " in (ECHO, COMMAND, ")
     table.write_text(registered.replace("\n__all__", "from .echo import ECHO\n\n__all__"))

@@ -64,7 +64,7 @@ garbage.COLLECT_EVERY_S, garbage.collect = 0.01, lambda: os._exit(42)
 """
 _PROCESSES = {
     "history": "from jobd.node.wiring.history import main; main()",
-    "supervisor": "from actors.backends.job_supervisor.__main__ import serve\n"
+    "supervisor": "from actors.runners.job_supervisor.__main__ import serve\n"
     "serve(pathlib.Path.cwd(), linger_s=0.5)",
 }
 

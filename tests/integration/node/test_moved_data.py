@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.backends.job_supervisor.spool import read_exit
+from actors.backends.spool.spool import read_exit
 from actors.model import keys
 from jobd.service.uninstall import kill_job_supervisors
 from tests.integration.job_files.conftest import kept_files, succeeded

@@ -8,8 +8,8 @@ import socket
 import pytest
 
 from actors.backends.machine import connection_user, socket_groups
-from actors.backends.python.callers import Listener
 from actors.core.python.call_lines import Greeting, Methods
+from actors.runners.python.callers import Listener
 from tests.support.parts import need
 
 _GREETING = Greeting("job", Methods())

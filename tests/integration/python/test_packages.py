@@ -80,7 +80,7 @@ def _standard_library():
     """Return the modules of the standard library that a server would import."""
     code = """if True:
         import sys, warnings
-        from actors.backends.python import preloading
+        from actors.runners.python import preloading
         warnings.simplefilter("ignore")
         for name in filter(preloading._is_listed, sorted(sys.stdlib_module_names)):
             if preloading.is_installed(name):

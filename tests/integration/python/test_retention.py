@@ -11,8 +11,8 @@ import time
 import pytest
 
 from actors import limits
-from actors.backends.python import READY
-from actors.backends.python.environments.retention import make_room
+from actors.runners.python import READY
+from actors.runners.python.environments.retention import make_room
 from tests.integration.node_process import until
 
 DAY_S = 24 * 3600
@@ -98,7 +98,7 @@ def test_environments_in_use_stay_beyond_the_limit(tmp_path, environment):
     environment("about-to-start", 1)
     held = environment("held", DAY_S)
     holds = f"import sys; sys.prefix = {str(held)!r}\n"
-    holds += "from actors.backends.python import hold_environment; hold_environment()\n"
+    holds += "from actors.runners.python import hold_environment; hold_environment()\n"
     holds += "print(flush=True); input()"
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen([sys.executable, "-c", holds], **pipes) as job:

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import jobd
-from actors.backends.job_supervisor.commands.cgroup import Cgroups
+from actors.runners.job_supervisor.commands.cgroup import Cgroups
 from jobd.client import Client
 from tests.integration.isolation.conftest import need_isolation
 from tests.integration.job_files.conftest import kept_files, upload, work_directories

@@ -13,7 +13,7 @@ from textwrap import dedent
 
 import pytest
 
-from actors.backends.job_supervisor.commands.cgroup import Cgroups
+from actors.runners.job_supervisor.commands.cgroup import Cgroups
 from tests.integration.node_process import running, until
 from tests.integration.python.jobs import log_of, output_of, run_code, submit_code
 from tests.support.parts import need

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from actors.backends.job_supervisor.python.worker_history import SLOW_FIRST_CALL
+from actors.runners.job_supervisor.python.worker_history import SLOW_FIRST_CALL
 from tests.integration.node_process import until
 from tests.integration.python.jobs import log_of, submit_code
 from tests.integration.supervisor import trainer

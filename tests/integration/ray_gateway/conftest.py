@@ -15,21 +15,21 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.pools.port import Handover
-from actors.backends.job_supervisor.pools.ray import pool
-from actors.backends.job_supervisor.pools.ray.locator import (
+from actors.core.supervisor.launch import InPool, Launch
+from actors.core.supervisor.pools.ray import RaySettings
+from actors.core.supervisor.pools.settings import PoolSettings
+from actors.core.supervisor.supervisor_protocol import Configure
+from actors.runners.job_supervisor.pools.port import Handover
+from actors.runners.job_supervisor.pools.ray import pool
+from actors.runners.job_supervisor.pools.ray.locator import (
     Found,
     Locator,
     new_identity,
     password_of,
 )
-from actors.backends.job_supervisor.pools.upload import packed
-from actors.backends.ray_gateway import CERTIFICATE
-from actors.backends.ray_gateway.wire import pinning
-from actors.core.supervisor.launch import InPool, Launch
-from actors.core.supervisor.pools.ray import RaySettings
-from actors.core.supervisor.pools.settings import PoolSettings
-from actors.core.supervisor.supervisor_protocol import Configure
+from actors.runners.job_supervisor.pools.upload import packed
+from actors.runners.ray_gateway import CERTIFICATE
+from actors.runners.ray_gateway.wire import pinning
 from tests.integration.node_process import until
 
 _VARIABLES = {

@@ -11,10 +11,10 @@ import json
 import os
 import sys
 
-from actors.backends.ray_gateway import ROOT, attempts, gateway, storage
-from actors.backends.ray_gateway.start_permits import StartPermits
-from actors.backends.ray_gateway.worker import RayFacts
-from actors.backends.ray_gateway.worker.task import Keeper
+from actors.runners.ray_gateway import ROOT, attempts, gateway, storage
+from actors.runners.ray_gateway.start_permits import StartPermits
+from actors.runners.ray_gateway.worker import RayFacts
+from actors.runners.ray_gateway.worker.task import Keeper
 
 
 class Threads:

@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from actors.backends.ray_gateway.worker.family import signal_family
+from actors.runners.ray_gateway.worker.family import signal_family
 
 CHAIN = (
     "read -r id _ </proc/self/stat; echo $id; [ $1 = 1 ] && exec sleep 600; (chain $(($1-1))); :"

@@ -19,18 +19,18 @@ import msgspec
 import pytest
 
 from actors.backends.job_files.sent_files import SentFiles, commit, stamps_in
-from actors.backends.job_supervisor.pools import copying
-from actors.backends.job_supervisor.pools.pooled import Stop
-from actors.backends.job_supervisor.pools.port import HAS_LAST_STATE
-from actors.backends.job_supervisor.pools.ray.locator import new_identity
-from actors.backends.ray_gateway import CERTIFICATE, wire
-from actors.backends.ray_gateway.wire import Channel, pinning
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups
 from actors.core.python.variables import CONVERT
 from actors.core.supervisor.launch import InPool, Launch, Python, SecretValues, Work
 from actors.core.supervisor.supervisor_protocol import CTRL_C, NOT_STARTED
+from actors.runners.job_supervisor.pools import copying
+from actors.runners.job_supervisor.pools.pooled import Stop
+from actors.runners.job_supervisor.pools.port import HAS_LAST_STATE
+from actors.runners.job_supervisor.pools.ray.locator import new_identity
+from actors.runners.ray_gateway import CERTIFICATE, wire
+from actors.runners.ray_gateway.wire import Channel, pinning
 from tests.integration.node_process import until
 from tests.integration.ray_gateway.conftest import Gateway, shell
 from tests.integration.supervisor.node import is_alive, wait_gone

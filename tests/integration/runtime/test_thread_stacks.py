@@ -9,7 +9,7 @@ import pytest
 
 STACKS_BESIDE_FINALIZERS = """
 import gc, threading
-from actors.backends.python.remains import _runs_own_code
+from actors.runners.python.remains import _runs_own_code
 from actors.system.thread_stacks import stack_of
 
 def descend(depth):

@@ -6,14 +6,14 @@ import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from actors.backends.job_supervisor.attempts import Attempts
-from actors.backends.job_supervisor.children import Children
-from actors.backends.job_supervisor.poller import Poller
-from actors.backends.job_supervisor.scripts.runner import Scripts
-from actors.backends.job_supervisor.shells.shells import Shells
-from actors.backends.job_supervisor.spool import Spool
+from actors.backends.spool.spool import Spool
 from actors.core.supervisor.launch import Launch, Script
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.runners.job_supervisor.attempts import Attempts
+from actors.runners.job_supervisor.children import Children
+from actors.runners.job_supervisor.poller import Poller
+from actors.runners.job_supervisor.scripts.runner import Scripts
+from actors.runners.job_supervisor.shells.shells import Shells
 
 MEMORY = 64 * 1024 * 1024
 TIMEOUT_MS = 200

@@ -17,7 +17,7 @@ from tests.integration.security.hostile_scripts import (
 
 ATTACK = """
 import socket, os, mmap
-from actors.backends.javascript.sandbox import confine
+from actors.runners.javascript.sandbox import confine
 
 assert not confine(1 << 24)
 tried = {

@@ -23,7 +23,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from actors.backends.job_supervisor.spool import read_exit
+from actors.backends.spool.spool import read_exit
 from actors.model import keys
 from tests.environments.upgrade.releases import checkout_of
 from tests.integration.access.conftest import invite_of, public_node

@@ -12,11 +12,11 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.process_tree import descendants_of, kill_all
 from actors.backends.machine.proc import mark_of_process
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.supervisor_protocol import Ack, Kill, Start
+from actors.runners.job_supervisor.process_tree import descendants_of, kill_all
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves
 
@@ -28,12 +28,12 @@ COMMON = {
     "attempt:Attempt.blame": "stop",
     "attempt:Attempt._with_output": "exit",
 }
-_PACKAGE = "actors.backends.job_supervisor"
+_PACKAGE = "actors.runners.job_supervisor"
 _PROGRAM = """
 import sys
 from pathlib import Path
 from pkgutil import resolve_name
-from actors.backends.job_supervisor.__main__ import serve
+from actors.runners.job_supervisor.__main__ import serve
 from tests.integration.supervisor.faulty import plant
 data, runner, *functions = sys.argv[1:]
 for function in functions:

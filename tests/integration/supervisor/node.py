@@ -11,10 +11,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
-from actors.backends.job_supervisor.client import SupervisorClient
-from actors.backends.job_supervisor.endpoint import connect
-from actors.backends.job_supervisor.journal import find_entry
 from actors.backends.logs.job_logs import JobLogs
+from actors.backends.spool.endpoint import connect
+from actors.backends.spool.journal import find_entry
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import LogRecord
 from actors.core.supervisor.supervisor_protocol import (
@@ -33,6 +32,7 @@ from actors.core.supervisor.supervisor_protocol import (
     Welcome,
     encode_frame,
 )
+from actors.runners.job_supervisor.client import SupervisorClient
 
 WAIT_S = 60.0
 # A supervisor ends whatever on the machine carries the mark of an attempt that its data directory

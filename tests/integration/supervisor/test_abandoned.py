@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.endpoint import run_directory
+from actors.backends.spool.endpoint import run_directory
 from actors.core.supervisor.supervisor_protocol import Ack, Kill
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import (
@@ -31,7 +31,7 @@ from tests.integration.supervisor.node import (
 SERVE = """
 import sys
 from pathlib import Path
-from actors.backends.job_supervisor import __main__, supervisor
+from actors.runners.job_supervisor import __main__, supervisor
 supervisor.ABANDONED_S, supervisor._LOOK_S = float(sys.argv[2]), 0.1
 supervisor._LAST_INIT = supervisor.name_of(1)  # so SIGTERM means that the machine shuts down
 __main__.serve(Path(sys.argv[1]))

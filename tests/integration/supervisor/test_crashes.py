@@ -7,13 +7,13 @@ import os
 import sys
 from pathlib import Path
 
-from actors.backends.job_supervisor.endpoint import connect
-from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.backends.machine.proc import name_of
+from actors.backends.spool.endpoint import connect
 from actors.core.supervisor.launch import InPool, Launch, Python, Reuse, Script, Wasm
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure, Exec, encode_frame
+from actors.runners.job_supervisor.process_tree import descendants_of
 from tests.integration.node_process import until
 from tests.integration.supervisor.daemons import need_cgroup
 from tests.integration.supervisor.faulty import COMMON, check, faulty_supervisor
@@ -138,8 +138,8 @@ def test_a_ray_pool(tmp_path):
 
 
 def ray_on_loopback(poller, children):
-    from actors.backends.job_supervisor.pools.ray.locator import Locator
-    from actors.backends.job_supervisor.pools.runner import Pools
+    from actors.runners.job_supervisor.pools.ray.locator import Locator
+    from actors.runners.job_supervisor.pools.runner import Pools
     from tests.integration.ray_gateway.conftest import Gateway
 
     gateway = Gateway(Path(sys.argv[1], "gateway"))

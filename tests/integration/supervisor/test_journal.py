@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.endpoint import connect
+from actors.backends.spool.endpoint import connect
 from actors.core.supervisor.supervisor_protocol import Ack, Exited, Kill, Start, Started
 from tests.integration.supervisor.node import (
     WAIT_S,
@@ -29,8 +29,8 @@ pytestmark = pytest.mark.usefixtures("forked_helpers")
 SERVE = """
 import os, signal, sys
 from pathlib import Path
-from actors.backends.job_supervisor import journal
-from actors.backends.job_supervisor.__main__ import serve
+from actors.backends.spool import journal
+from actors.runners.job_supervisor.__main__ import serve
 
 data, left, part = Path(sys.argv[1]), int(sys.argv[2]), float(sys.argv[3])
 write_whole = journal.write_whole
@@ -84,7 +84,7 @@ async def work(node: Node, data: Path) -> None:
 
 def start_supervisor(data: Path, number: int, part: float) -> subprocess.Popen[bytes]:
     data.mkdir()
-    program = forked([sys.executable, "-c", SERVE], {}, "actors.backends.job_supervisor")
+    program = forked([sys.executable, "-c", SERVE], {}, "actors.runners.job_supervisor")
     process = subprocess.Popen([*program, data, str(number), str(part)])
     until = time.monotonic() + WAIT_S
     while True:

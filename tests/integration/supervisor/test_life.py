@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.endpoint import run_directory
+from actors.backends.spool.endpoint import run_directory
 from actors.core.supervisor.log_record import SUPERVISOR
 from actors.core.supervisor.supervisor_protocol import Ack, Start
 from tests.integration.supervisor.node import (
@@ -33,7 +33,7 @@ from tests.support.waiting import eventually
 SERVE = """
 import sys
 from pathlib import Path
-from actors.backends.job_supervisor.__main__ import serve
+from actors.runners.job_supervisor.__main__ import serve
 serve(Path(sys.argv[1]), linger_s=0.3)
 """
 EXITS_ON_SIGNAL = shell("trap 'exit 6' USR1; echo ready; while :; do sleep 0.02; done", cwd="/")

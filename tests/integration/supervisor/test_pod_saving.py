@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT
+from actors.runners.job_supervisor.pools.kubernetes.script import SCRIPT
 from tests.integration.node_process import until
 from tests.integration.supervisor.launch_lines import LINES, SAVED, argv_of, install
 

@@ -8,14 +8,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.pools.held_state import HeldState
-from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState
-from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT
-from actors.backends.job_supervisor.pools.port import Handover
-from actors.backends.ray_gateway.worker.saved_state import SavedState
 from actors.backends.reports.copy_report import read_report
 from actors.core.files.settling import Cut
 from actors.core.supervisor.launch import Launch
+from actors.runners.job_supervisor.pools.held_state import HeldState
+from actors.runners.job_supervisor.pools.kubernetes.pod_state import PodState
+from actors.runners.job_supervisor.pools.kubernetes.script import SCRIPT
+from actors.runners.job_supervisor.pools.port import Handover
+from actors.runners.ray_gateway.worker.saved_state import SavedState
 
 pytestmark = pytest.mark.skipif(not shutil.which("busybox"), reason="no BusyBox")
 AT_REST_BYTES = int(os.environ.get("JOBD_TEST_AT_REST_BYTES", 8 * 2**20))

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor import predecessors
-from actors.backends.job_supervisor.process_tree import kill_all
 from actors.core.supervisor.launch import Container, Launch
 from actors.core.supervisor.supervisor_protocol import Kill, Start
+from actors.runners.job_supervisor import predecessors
+from actors.runners.job_supervisor.process_tree import kill_all
 from tests.integration.node_process import running, until
 from tests.integration.supervisor.node import Node, attempt, is_alive, serves, shell
 
@@ -99,7 +99,7 @@ def main():
 
 
 def test_a_python_job_is_killed_after_its_grace_period(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr("actors.backends.job_supervisor.predecessors.ORPHAN_GRACE_S", 0.3)
+    monkeypatch.setattr("actors.runners.job_supervisor.predecessors.ORPHAN_GRACE_S", 0.3)
     data = tmp_path / "data"
     with running(data) as old:
         job_id = old.submit(type="python", code=STUBBORN, function="main")
@@ -119,8 +119,8 @@ def test_a_python_job_is_killed_after_its_grace_period(tmp_path: Path, monkeypat
 
 
 WITHOUT_ENGINE = """
-from actors.backends.job_supervisor import __main__
-from actors.backends.job_supervisor.containers import container
+from actors.runners.job_supervisor import __main__
+from actors.runners.job_supervisor.containers import container
 container._ENGINE_AWAY_S = 1
 __main__.main()
 """

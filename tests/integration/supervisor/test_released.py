@@ -16,10 +16,10 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.client import connect_shell
 from actors.core.supervisor.launch import SecretValues
 from actors.core.supervisor.supervisor_protocol import Ack, Exec, Kill
 from actors.errors import Conflict
+from actors.runners.job_supervisor.client import connect_shell
 from tests.environments.upgrade.releases import unpack
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import (
@@ -39,7 +39,7 @@ SERVE = """
 import sys
 from pathlib import Path
 sys.path.insert(0, sys.argv[1])
-from actors.backends.job_supervisor import __main__
+from actors.runners.job_supervisor import __main__
 assert __main__.__file__.startswith(sys.argv[1]), __main__.__file__
 __main__.serve(Path(sys.argv[2]))
 """
@@ -48,7 +48,7 @@ import sys
 from pathlib import Path
 from actors.core.supervisor import attempt_registry
 attempt_registry.SUPERVISOR_SCHEMA = 0
-from actors.backends.job_supervisor import __main__
+from actors.runners.job_supervisor import __main__
 __main__.serve(Path(sys.argv[1]))
 """
 

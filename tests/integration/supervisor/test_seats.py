@@ -11,11 +11,11 @@ from functools import partial
 
 import pytest
 
-from actors.backends.job_supervisor.client import SupervisorClient, connect_shell
-from actors.backends.job_supervisor.endpoint import used_seats
-from actors.backends.job_supervisor.seats import Seats
-from actors.backends.job_supervisor.spool import read_exit
+from actors.backends.spool.endpoint import used_seats
+from actors.backends.spool.spool import read_exit
 from actors.core.supervisor.supervisor_protocol import Ack, Exec, Kill, Start
+from actors.runners.job_supervisor.client import SupervisorClient, connect_shell
+from actors.runners.job_supervisor.seats import Seats
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import (
     WAIT_S,
@@ -33,7 +33,7 @@ import sys
 from pathlib import Path
 from actors.core.supervisor import attempt_registry
 attempt_registry.SUPERVISOR_SCHEMA, attempt_registry.CAPABILITIES = 0, ("secrets", "exec")
-from actors.backends.job_supervisor import __main__
+from actors.runners.job_supervisor import __main__
 __main__.serve(Path(sys.argv[1]), linger_s=2)
 """
 

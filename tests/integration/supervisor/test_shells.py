@@ -13,12 +13,12 @@ from pathlib import Path
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.client import connect_shell
-from actors.backends.job_supervisor.containers.placeholder import placeholder
 from actors.core.supervisor import shell_frames as frames
 from actors.core.supervisor.launch import Launch, SecretValues
 from actors.core.supervisor.shell_frames import ShellReader, shell_frame
 from actors.core.supervisor.supervisor_protocol import Exec, Kill, Start, Terminal
+from actors.runners.job_supervisor.client import connect_shell
+from actors.runners.job_supervisor.containers.placeholder import placeholder
 from tests.integration.node_process import until
 from tests.integration.supervisor.node import (
     WAIT_S,
@@ -41,7 +41,7 @@ IMPATIENT = """
 import sys
 from pathlib import Path
 from actors import limits
-from actors.backends.job_supervisor.__main__ import serve
+from actors.runners.job_supervisor.__main__ import serve
 limits.SHELL_WAIT_S, limits.SHELLS = 0.5, 2
 serve(Path(sys.argv[1]))
 """

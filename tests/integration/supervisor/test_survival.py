@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.endpoint import connect
+from actors.backends.spool.endpoint import connect
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import (
     VERSION,
@@ -168,7 +168,7 @@ def test_a_copy_of_the_directory_ends_no_job(tmp_path: Path) -> None:
 def test_one_supervisor_per_directory(tmp_path: Path) -> None:
     async def scenario(node: Node) -> None:
         await node.start(shell("sleep 60"))
-        command = [sys.executable, "-m", "actors.backends.job_supervisor", "--data", str(tmp_path)]
+        command = [sys.executable, "-m", "actors.runners.job_supervisor", "--data", str(tmp_path)]
         assert subprocess.run(command, check=False, timeout=20).returncode == 0
         await asyncio.sleep(0.5)
         assert (await node.held())[attempt("j")].state == "running"
@@ -314,7 +314,7 @@ def test_it_starts_small_and_imports_little(tmp_path: Path) -> None:
 
     run(scenario, tmp_path)
     code = (
-        "import sys, actors.backends.job_supervisor.__main__;"
+        "import sys, actors.runners.job_supervisor.__main__;"
         "print(*sorted({'asyncio','aiohttp','zmq','pykka','subprocess','threading'}"
         " & sys.modules.keys()))"
     )
@@ -347,7 +347,7 @@ def test_new_jobs_inherit_from_the_new_node(
 def test_an_idle_supervisor_is_replaced_once_its_code_has_changed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("actors.backends.job_supervisor.origin._CODE", tmp_path / "code")
+    monkeypatch.setattr("actors.runners.job_supervisor.origin._CODE", tmp_path / "code")
 
     async def scenario(first: Node) -> None:
         await first.client.close()

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.process_tree import descendants_of
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.supervisor_protocol import Kill
+from actors.runners.job_supervisor.process_tree import descendants_of
 from tests.integration.supervisor.daemons import daemon, need_cgroup
 from tests.integration.supervisor.node import (
     Node,

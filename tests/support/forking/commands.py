@@ -35,12 +35,12 @@ IMPORTS = {
         "jobd.transport.http_connection",
         "encodings.idna",
     ),
-    "actors.backends.job_supervisor": (
-        "actors.backends.job_supervisor.__main__",
-        "actors.backends.job_supervisor.containers.runner",
-        "actors.backends.job_supervisor.containers.docker.engine",
-        "actors.backends.job_supervisor.python.runner",
-        "actors.backends.job_supervisor.scripts.runner",
+    "actors.runners.job_supervisor": (
+        "actors.runners.job_supervisor.__main__",
+        "actors.runners.job_supervisor.containers.runner",
+        "actors.runners.job_supervisor.containers.docker.engine",
+        "actors.runners.job_supervisor.python.runner",
+        "actors.runners.job_supervisor.scripts.runner",
     ),
     "actors.backends.alerts": (
         "actors.backends.alerts.__main__",

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_supervisor.log_writer import LogWriter
-from actors.backends.job_supervisor.spool import Spool
 from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles
+from actors.backends.spool.spool import Spool
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 from actors.errors import ReadOnly
 from actors.execution.results.run_log import Archive, Archived, Forget, ReadLog, RunLog
 from actors.model.ids import make_id
+from actors.runners.job_supervisor.log_writer import LogWriter
 from actors.runtime import SimHost
 
 JOB = make_id(1_700_000_000_000, 1)

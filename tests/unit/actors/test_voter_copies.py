@@ -7,11 +7,10 @@ import random
 import pytest
 
 from actors import addresses, limits
-from actors.backends.job_supervisor.log_chunks import LogChunks
-from actors.backends.job_supervisor.spool import directory_name
 from actors.backends.logs.job_log_summaries import LogSummaries
 from actors.backends.logs.job_logs import JobLogs
 from actors.backends.logs.output_files import OutputFiles
+from actors.backends.spool.spool import directory_name
 from actors.backends.voter_copies import DiskInbox, DiskOutbox
 from actors.core.cluster.peers import Peers
 from actors.core.disk.usage import DiskUsage
@@ -30,6 +29,7 @@ from actors.execution.results.outbox_sender import OutboxSender
 from actors.execution.results.run_log import Archive, Copies, Forget, RunLog
 from actors.model import keys
 from actors.model.ids import make_id
+from actors.runners.job_supervisor.log_chunks import LogChunks
 from actors.runtime import SimHost
 from tests.support.archived_logs import prune
 

@@ -15,7 +15,6 @@ from functools import partial
 import msgspec
 import pytest
 
-from actors.backends.javascript.messages import Ended, FromWorker
 from actors.core.dag.expression import ExpressionError, parse_expression
 from actors.core.pipeline_spec import parse_pipeline
 from actors.core.security.url_policy import parse_url
@@ -38,6 +37,7 @@ from actors.core.webhook.inbound import SCHEMES, prove
 from actors.core.webhook.payload import payload_of
 from actors.core.webhook.retry_after import asked_pause_ms
 from actors.errors import InvalidInput
+from actors.runners.javascript.messages import Ended, FromWorker
 from jobd.api.routing.cursor import make_cursor, read_cursor
 from jobd.api.routing.query import ListQuery
 from jobd.api.table import operations

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_supervisor.commands.spawn import SpawnError, find_program
+from actors.runners.job_supervisor.commands.spawn import SpawnError, find_program
 from jobd.client.endpoints import Ops
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade

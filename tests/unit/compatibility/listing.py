@@ -36,13 +36,13 @@ _HEADER = "# The public surface of JobD {version}. Written by listing.py; never 
 # A node that runs during an upgrade starts these modules by name, from the new installation.
 _STARTED_MODULES = (
     "actors.backends.gpu",
-    "actors.backends.javascript",
-    "actors.backends.javascript.check",
-    "actors.backends.job_supervisor",
-    "actors.backends.job_supervisor.pools.kubernetes.kubeconfig",
-    "actors.backends.python",
-    "actors.backends.python.install",
-    "actors.backends.wasm",
+    "actors.runners.javascript",
+    "actors.runners.javascript.check",
+    "actors.runners.job_supervisor",
+    "actors.runners.job_supervisor.pools.kubernetes.kubeconfig",
+    "actors.runners.python",
+    "actors.runners.python.install",
+    "actors.runners.wasm",
     "jobd.node.wiring.history",
 )
 

@@ -7,6 +7,7 @@ import json
 
 import pytest
 
+from actors.backends.old_entry_points import OLD_ENTRY_POINTS
 from tests.docs.pages import ROOT
 from tests.unit.compatibility.http_api import http_facts
 from tests.unit.compatibility.listing import RELEASED, Fact, parse, render, surface
@@ -33,7 +34,7 @@ REMOVED: dict[Fact, str] = {
 
 @pytest.fixture(scope="module")
 def present():
-    return surface(ROOT)
+    return surface(ROOT) | {("programs", name) for name in OLD_ENTRY_POINTS}
 
 
 @pytest.fixture(scope="module")
@@ -45,6 +46,10 @@ def test_everything_in_the_release_is_still_there(released, present):
     commands = {" ".join(fact) for fact in REMOVED}
     lost = render(fact for fact in released - present - REMOVED.keys() if fact[0] not in commands)
     assert not lost, f"users of {LISTING.stem} rely on these names, so put them back:\n{lost}"
+
+
+def test_the_old_entry_points_stay_for_one_release():
+    assert LISTING.stem == "0.9.0", "delete what actors/backends/old_entry_points.py lists"
 
 
 def test_the_changelog_announces_each_removal(released, present):

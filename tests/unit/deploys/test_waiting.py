@@ -8,15 +8,15 @@ from types import ModuleType
 import pytest
 
 from actors import limits
-from actors.backends.python.environments.choice import installer_variables
-from actors.backends.python.environments.uv import UvError
-from actors.backends.python.tracebacks import describe
 from actors.core import job
 from actors.core.cluster import session
 from actors.core.scheduling.explain import explain
 from actors.model import keys
 from actors.model.job import Output
 from actors.model.node import NodeRecord
+from actors.runners.python.environments.choice import installer_variables
+from actors.runners.python.environments.uv import UvError
+from actors.runners.python.tracebacks import describe
 from jobd.functions.app_progress import follow
 from tests.unit.deploys.shop import CLOUD, GPU, PC, Shop, schedule, warm_class
 from tests.unit.jobs.home import CARD, profile

@@ -12,11 +12,6 @@ import pytest
 from msgspec.structs import replace
 
 from actors.backends.job_files.sent_files import Stamp
-from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
-from actors.backends.job_supervisor.containers.docker.search import Matches
-from actors.backends.job_supervisor.containers.engine import Search, Written
-from actors.backends.job_supervisor.containers.places import Places, artifact_notices, save_places
-from actors.backends.job_supervisor.volume_copies import VolumeCopies
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES
@@ -30,6 +25,11 @@ from actors.errors import InvalidSpec
 from actors.folders.archives import TAR_END
 from actors.model.job_files import ArtifactRecord, Artifacts, Changes, FileSource
 from actors.model.spec import JobSpec
+from actors.runners.job_supervisor.containers.artifacts import ContainerFiles
+from actors.runners.job_supervisor.containers.docker.search import Matches
+from actors.runners.job_supervisor.containers.engine import Search, Written
+from actors.runners.job_supervisor.containers.places import Places, artifact_notices, save_places
+from actors.runners.job_supervisor.volume_copies import VolumeCopies
 from tests.support.tables import table
 
 LONG = "é" * 120

@@ -13,13 +13,13 @@ import pytest
 
 from actors import limits
 from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.job_supervisor.containers.cri import files as cri_files
-from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT
-from actors.backends.ray_gateway.worker import archives as ray_archives
 from actors.core.files.patterns import Patterns
 from actors.errors import InvalidInput
 from actors.folders.collecting import artifacts_in
 from actors.folders.packing import walk
+from actors.runners.job_supervisor.containers.cri import files as cri_files
+from actors.runners.job_supervisor.pools.kubernetes.script import SCRIPT
+from actors.runners.ray_gateway.worker import archives as ray_archives
 from tests.unit.ordinary_user import NOBODY, without_root
 
 ATTEMPT = "attempt/01JD0000000000000000000000/0/1"

@@ -8,9 +8,6 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.containers.engine import Found
-from actors.backends.job_supervisor.containers.places import Places
-from actors.backends.job_supervisor.containers.writes import Outcome, Writes, has_searches
 from actors.core.files.container_files import system_folder_of
 from actors.core.files.kept import WrittenFile
 from actors.core.job.attempt.launch import _keeps_all_after_ms
@@ -19,6 +16,9 @@ from actors.core.job.kept_files.skipped_caches import FolderCaches, as_recorded,
 from actors.model.job_files import Artifacts
 from actors.model.leftovers import Leftovers, SkippedCache
 from actors.model.spec import Checkpoint, JobSpec, Placement
+from actors.runners.job_supervisor.containers.engine import Found
+from actors.runners.job_supervisor.containers.places import Places
+from actors.runners.job_supervisor.containers.writes import Outcome, Writes, has_searches
 
 MIB = 2**20
 CONTAINER = JobSpec(name="a", type="container")

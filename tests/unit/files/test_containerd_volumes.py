@@ -10,14 +10,14 @@ import msgspec
 import pytest
 
 from actors.backends.job_files.sent_files import Stamp, read_sent
-from actors.backends.job_supervisor.containers.artifacts import ContainerFiles
-from actors.backends.job_supervisor.containers.cri.directories import Directories
-from actors.backends.job_supervisor.containers.cri.files import files_root
-from actors.backends.job_supervisor.containers.cri.handle import CriHandle
-from actors.backends.job_supervisor.containers.places import Places, save_places
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import Launch, Work
+from actors.runners.job_supervisor.containers.artifacts import ContainerFiles
+from actors.runners.job_supervisor.containers.cri.directories import Directories
+from actors.runners.job_supervisor.containers.cri.files import files_root
+from actors.runners.job_supervisor.containers.cri.handle import CriHandle
+from actors.runners.job_supervisor.containers.places import Places, save_places
 from tests.unit.files.local_files import write
 
 ATTEMPT, SENT_NS = "attempt/01JD0000000000000000000000/0/1", 7 * 10**9

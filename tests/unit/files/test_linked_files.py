@@ -10,8 +10,6 @@ from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.folder_store.contents import FolderContents
 from actors.backends.folder_store.shared import JobDirectories
 from actors.backends.job_files import linked_files, sent_files
-from actors.backends.job_supervisor.pools.held_state import HeldState
-from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of
@@ -21,6 +19,8 @@ from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
 from actors.model.job_files import FileSource
 from actors.model.spec import Checkpoint, JobSpec, Placement
+from actors.runners.job_supervisor.pools.held_state import HeldState
+from actors.runners.job_supervisor.pools.port import Handover
 from tests.unit.files.disk_faults import go_on, is_cut_short
 from tests.unit.files.nodes import on_loop
 from tests.unit.files.working_directories import bench

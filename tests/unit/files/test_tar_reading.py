@@ -10,12 +10,12 @@ import tarfile
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.containers.docker import files
-from actors.backends.job_supervisor.pools.copying import BrokenCopyError
-from actors.backends.job_supervisor.pools.kubernetes import transfers
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.archives import pack_tar
 from actors.folders.packing import pack, walk
+from actors.runners.job_supervisor.containers.docker import files
+from actors.runners.job_supervisor.pools.copying import BrokenCopyError
+from actors.runners.job_supervisor.pools.kubernetes import transfers
 from tests.integration.security.fuzz_files import END, capped, extended, header, record
 from tests.unit.limits.reaching import refused
 

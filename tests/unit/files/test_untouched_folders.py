@@ -18,9 +18,9 @@ from docker.api.client import APIClient
 from requests.adapters import HTTPAdapter
 from urllib3 import HTTPResponse
 
-from actors.backends.job_supervisor.containers.docker import contents, search
-from actors.backends.job_supervisor.containers.engine import ATTEMPT_LABEL, Search, Written
 from actors.core.files.patterns import Patterns
+from actors.runners.job_supervisor.containers.docker import contents, search
+from actors.runners.job_supervisor.containers.engine import ATTEMPT_LABEL, Search, Written
 from tests.support.tables import table
 
 START = "2027-01-01T00:00:00Z"

@@ -13,9 +13,8 @@ import pytest
 from hypothesis import strategies as st
 
 from actors import limits
-from actors.backends.job_supervisor.log_writer import LogWriter
-from actors.backends.job_supervisor.spool import chunks_behind
 from actors.backends.logs import job_logs
+from actors.backends.spool.spool import chunks_behind
 from actors.core.disk.ports import LogPage
 from actors.core.supervisor.log_record import (
     MARKS_LOSS,
@@ -29,6 +28,7 @@ from actors.core.supervisor.log_record import (
     seq_behind,
     sound_records,
 )
+from actors.runners.job_supervisor.log_writer import LogWriter
 from jobd.api.jobs import log_items, log_search, shown_lines
 from jobd.api.jobs.log_search import LineFilter, first_lines, last_lines
 from tests.support.properties import examples, given

@@ -8,11 +8,11 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from actors.backends.javascript.messages import Answer, Call, Ended, FromWorker, Log, Output, Run
-from actors.backends.javascript.script import Script
-from actors.backends.job_supervisor.scripts.requests import Requests
 from actors.backends.reports.notice_lines import split_notices
 from actors.model.notice import Notice
+from actors.runners.javascript.messages import Answer, Call, Ended, FromWorker, Log, Output, Run
+from actors.runners.javascript.script import Script
+from actors.runners.job_supervisor.scripts.requests import Requests
 
 MEMORY = 64 * 1024 * 1024
 _WAIT_S = 30

@@ -7,8 +7,8 @@ import zlib
 
 import pytest
 
-from actors.backends.javascript import host_code
 from actors.limits import SCRIPT_COMPRESSIONS
+from actors.runners.javascript import host_code
 from tests.unit.javascript.scripts import ran
 
 PIPED = """const piped = (bytes, stream) =>

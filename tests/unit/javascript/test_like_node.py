@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.javascript.messages import Log
+from actors.runners.javascript.messages import Log
 from tests.support.parts import need
 from tests.unit.javascript.scripts import ran
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from actors.backends.job_supervisor.scripts.places import Places, Share
 from actors.limits import SCRIPT_OWN_REQUESTS, SCRIPT_REQUESTS
+from actors.runners.job_supervisor.scripts.places import Places, Share
 
 
 @pytest.mark.slow

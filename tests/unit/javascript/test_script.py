@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from actors.backends.javascript.messages import Alive, Ended
+from actors.runners.javascript.messages import Alive, Ended
 from tests.unit.javascript.scripts import ran
 
 DONE = Ended("done")

@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from actors.backends.javascript.messages import Run
-from actors.backends.javascript.script import Script
+from actors.runners.javascript.messages import Run
+from actors.runners.javascript.script import Script
 from tests.unit.javascript.scripts import MEMORY, ran
 
 

@@ -7,9 +7,9 @@ import re
 import pytest
 from hypothesis import strategies as st
 
-from actors.backends.javascript.engine import Module
-from actors.backends.javascript.quickjs import QuickJS
 from actors.core.typescript import TypeScriptError, to_javascript
+from actors.runners.javascript.engine import Module
+from actors.runners.javascript.quickjs import QuickJS
 from tests.support.properties import given
 
 pytestmark = pytest.mark.slow

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from actors.backends import javascript
-from actors.backends.javascript.engine import Module, ScriptError
-from actors.backends.javascript.host_code import HOST, host_code, web_code
-from actors.backends.javascript.messages import Call, Log
-from actors.backends.javascript.quickjs import QuickJS
+from actors.runners import javascript
+from actors.runners.javascript.engine import Module, ScriptError
+from actors.runners.javascript.host_code import HOST, host_code, web_code
+from actors.runners.javascript.messages import Call, Log
+from actors.runners.javascript.quickjs import QuickJS
 from tests.unit.javascript.scripts import ran, value
 
 FILES = Path(javascript.__file__).parent

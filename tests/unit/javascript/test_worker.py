@@ -8,15 +8,15 @@ import sys
 
 import pytest
 
-from actors.backends.javascript.messages import Ended, FromWorker, Output, Run
 from actors.core.supervisor.supervisor_protocol import FrameReader, encode_frame
+from actors.runners.javascript.messages import Ended, FromWorker, Output, Run
 
 pytestmark = pytest.mark.slow
 
 
 def test_local_time_is_utc() -> None:
     ours, theirs = socket.socketpair()
-    command = [sys.executable, "-m", "actors.backends.javascript", str(2**26)]
+    command = [sys.executable, "-m", "actors.runners.javascript", str(2**26)]
     code = "var main = () => new Date(0).getHours()"
     with (
         ours,

@@ -5,13 +5,13 @@ from __future__ import annotations
 import stat
 from pathlib import Path
 
-from actors.backends.job_supervisor.checkpoint import make_checkpoint
 from actors.core.cluster import session
 from actors.core.job.attempt.launch import with_checkpoint
 from actors.core.scheduling.explain import explain
 from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.model.job import Outcome
 from actors.model.spec import Checkpoint, NodeLost
+from actors.runners.job_supervisor.checkpoint import make_checkpoint
 from tests.unit.jobs.gpu_node import GpuNode
 
 WAITS = Checkpoint(wait_ms=30_000)

@@ -5,12 +5,12 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from actors.backends.job_supervisor.containers.cri.files import file_mounts
-from actors.backends.job_supervisor.containers.docker.work import copy_in
-from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import ENTRIES
 from actors.core.supervisor.launch import Work
+from actors.runners.job_supervisor.containers.cri.files import file_mounts
+from actors.runners.job_supervisor.containers.docker.work import copy_in
+from actors.runners.job_supervisor.containers.problems import CannotStartError
 from tests.support.small_disk import shrink_disk
 
 

@@ -6,8 +6,6 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.containers.devices import given_devices
-from actors.backends.job_supervisor.containers.problems import CannotStartError
 from actors.backends.machine.devices import find_devices
 from actors.core.placement import Candidate, NodeCapacity, NodeRoom, place
 from actors.core.supervisor.launch import Container
@@ -15,6 +13,8 @@ from actors.errors import JobdError
 from actors.model.devices import NodeDevices, device_request
 from actors.model.node import NodeProfile
 from actors.model.resources import Resources
+from actors.runners.job_supervisor.containers.devices import given_devices
+from actors.runners.job_supervisor.containers.problems import CannotStartError
 from jobd.config import ContainerSection
 from tests.unit.spec.containers import launch_of, spec_of
 

@@ -11,13 +11,13 @@ from unittest.mock import Mock
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.pools.upload import packed
 from actors.core import job
 from actors.core.job.children.calls import record_call
 from actors.core.store.txn import Txn
 from actors.errors import ReadOnly
 from actors.model.call import CallRecord
 from actors.model.spec import NodeLost
+from actors.runners.job_supervisor.pools.upload import packed
 from jobd.client import Client
 from jobd.files.transfer import in_thread
 from jobd.functions import durable

@@ -3,7 +3,9 @@
 import os
 import subprocess
 
-from actors.backends.job_supervisor.pools.kubernetes.pod import (
+from actors.core.files.listing import FileEntry
+from actors.folders.archives import TAR_END, tar_header
+from actors.runners.job_supervisor.pools.kubernetes.pod import (
     JOB,
     SIDECAR,
     ContainerStatus,
@@ -13,9 +15,7 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
     State,
     Status,
 )
-from actors.backends.job_supervisor.pools.kubernetes.script import SCRIPT, SCRIPT_VARIABLE, TOP
-from actors.core.files.listing import FileEntry
-from actors.folders.archives import TAR_END, tar_header
+from actors.runners.job_supervisor.pools.kubernetes.script import SCRIPT, SCRIPT_VARIABLE, TOP
 
 PIECE = bytes(100 * 1024)
 CONTAINERS = (

@@ -7,10 +7,10 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from actors.backends.job_supervisor.pools.errors import RejectedError
-from actors.backends.job_supervisor.pools.kubernetes import api
-from actors.backends.job_supervisor.pools.kubernetes.access import Access
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.errors import RejectedError
+from actors.runners.job_supervisor.pools.kubernetes import api
+from actors.runners.job_supervisor.pools.kubernetes.access import Access
 
 
 @pytest.mark.slow

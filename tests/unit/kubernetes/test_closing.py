@@ -6,9 +6,9 @@ import ssl
 from pathlib import Path
 from unittest import mock
 
-from actors.backends.job_supervisor.pools.kubernetes import api, pool
-from actors.backends.job_supervisor.pools.kubernetes.access import Access
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.kubernetes import api, pool
+from actors.runners.job_supervisor.pools.kubernetes.access import Access
 from tests.support.own_certificate import server_context
 
 

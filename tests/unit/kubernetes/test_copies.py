@@ -7,13 +7,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.pools import copying
-from actors.backends.job_supervisor.pools.errors import PoolError, RejectedError
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.backends.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.launch import Launch, Work
+from actors.runners.job_supervisor.pools import copying
+from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.runners.job_supervisor.pools.kubernetes.transfers import Transfers
 from tests.support.small_disk import shrink_disk
 from tests.unit.kubernetes.pod_exec import PIECE, Exec
 

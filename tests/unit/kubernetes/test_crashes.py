@@ -5,10 +5,10 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes import pool
-from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.supervisor.launch import InPool, Launch
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.kubernetes import pool
+from actors.runners.job_supervisor.pools.port import Handover
 
 
 @pytest.mark.parametrize("method", ["__init__", "run", "kill"])

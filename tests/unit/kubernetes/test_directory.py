@@ -2,8 +2,8 @@
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.directory import WORK, directory_of
 from actors.core.supervisor.launch import Work
+from actors.runners.job_supervisor.pools.kubernetes.directory import WORK, directory_of
 from tests.environments.kubernetes.holder import launch_of
 
 OWN = {"entrypoint": None, "command": None}

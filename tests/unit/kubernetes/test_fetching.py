@@ -6,11 +6,11 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes import attempt
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.files.work_port import ARCHIVE
 from actors.core.supervisor.launch import Work
+from actors.runners.job_supervisor.pools.kubernetes import attempt
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.runners.job_supervisor.pools.port import Handover
 from tests.environments.kubernetes.holder import launch_of
 from tests.unit.kubernetes.pod_exec import FINISHED, Exec
 

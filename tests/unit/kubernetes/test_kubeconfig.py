@@ -6,9 +6,9 @@ import sys
 
 import pytest
 
-from actors.backends.job_supervisor.pools.errors import PoolError
-from actors.backends.job_supervisor.pools.kubernetes.kubeconfig import access_of
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.errors import PoolError
+from actors.runners.job_supervisor.pools.kubernetes.kubeconfig import access_of
 from tests.unit.kubernetes.kubeconfigs import SERVER, plugin, write
 
 

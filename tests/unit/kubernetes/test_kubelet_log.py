@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.log import LogConnections, PodLog
-from actors.backends.job_supervisor.pools.kubernetes.pod import (
+from actors.runners.job_supervisor.pools.kubernetes.log import LogConnections, PodLog
+from actors.runners.job_supervisor.pools.kubernetes.pod import (
     JOB,
     ContainerStatus,
     Phase,

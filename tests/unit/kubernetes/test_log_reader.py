@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.kubelet_log import Marks
-from actors.backends.job_supervisor.pools.kubernetes.log_reader import LogReader, Mark
+from actors.runners.job_supervisor.pools.kubernetes.kubelet_log import Marks
+from actors.runners.job_supervisor.pools.kubernetes.log_reader import LogReader, Mark
 
 SECOND = 10**9
 START = 1_800_000_000 * SECOND

@@ -10,19 +10,19 @@ import pytest
 import yaml
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes.holding import PERMISSIONS
-from actors.backends.job_supervisor.pools.kubernetes.manifest import (
+from actors.core.files.listing import FileEntry
+from actors.core.supervisor.launch import InPool, SecretValues, Work
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.kubernetes.holding import PERMISSIONS
+from actors.runners.job_supervisor.pools.kubernetes.manifest import (
     Holder,
     may_use_copy,
     pod_manifest,
     secret_manifest,
 )
-from actors.backends.job_supervisor.pools.kubernetes.pod import Metadata, Pod
-from actors.backends.job_supervisor.pools.kubernetes.script import REDIRECT
-from actors.backends.job_supervisor.pools.kubernetes.transfers import Matches
-from actors.core.files.listing import FileEntry
-from actors.core.supervisor.launch import InPool, SecretValues, Work
-from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.kubernetes.pod import Metadata, Pod
+from actors.runners.job_supervisor.pools.kubernetes.script import REDIRECT
+from actors.runners.job_supervisor.pools.kubernetes.transfers import Matches
 from tests.environments.kubernetes.holder import launch_of
 from tests.environments.pools.kubernetes_engine import guide_block
 

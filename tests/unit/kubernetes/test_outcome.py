@@ -3,10 +3,10 @@
 import msgspec
 import pytest
 
-from actors.backends.job_supervisor.pools.errors import RejectedError
-from actors.backends.job_supervisor.pools.kubernetes import outcome
-from actors.backends.job_supervisor.pools.kubernetes.pod import Pod
 from actors.core.job.work import brief
+from actors.runners.job_supervisor.pools.errors import RejectedError
+from actors.runners.job_supervisor.pools.kubernetes import outcome
+from actors.runners.job_supervisor.pools.kubernetes.pod import Pod
 from tests.environments.kubernetes.holder import launch_of
 
 RUNNING = {"running": {}}

@@ -5,17 +5,17 @@ import sys
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes.default_image import UV_IMAGE, default_image
-from actors.backends.job_supervisor.pools.kubernetes.manifest import (
+from actors.core.python.variables import PROJECT_PYTHON
+from actors.core.supervisor.launch import InPool, Launch, Packages
+from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.kubernetes.default_image import UV_IMAGE, default_image
+from actors.runners.job_supervisor.pools.kubernetes.manifest import (
     Holder,
     awaits_files,
     pod_manifest,
 )
-from actors.backends.job_supervisor.pools.kubernetes.programs import as_container, with_image_remedy
-from actors.backends.job_supervisor.pools.port import End, Handover
-from actors.core.python.variables import PROJECT_PYTHON
-from actors.core.supervisor.launch import InPool, Launch, Packages
-from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.runners.job_supervisor.pools.kubernetes.programs import as_container, with_image_remedy
+from actors.runners.job_supervisor.pools.port import End, Handover
 
 OWN = f"3.{sys.version_info.minor}"
 COMMAND = Launch(argv=("python", "train.py"), pool=InPool(gpus=1))

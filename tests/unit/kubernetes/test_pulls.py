@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.pod import FAILED_PULL_ANNOTATION, Pod
-from actors.backends.job_supervisor.pools.kubernetes.pulls import Pulls
+from actors.runners.job_supervisor.pools.kubernetes.pod import FAILED_PULL_ANNOTATION, Pod
+from actors.runners.job_supervisor.pools.kubernetes.pulls import Pulls
 
 DOWN = ("ErrImagePull", "503 Service Unavailable")
 PAUSE = ("ImagePullBackOff", 'Back-off pulling image "a": 503 Service Unavailable')

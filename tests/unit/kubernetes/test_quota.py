@@ -4,8 +4,8 @@ import asyncio
 
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes import quota
-from actors.backends.job_supervisor.pools.kubernetes.quota import Place, QuotaQueue
+from actors.runners.job_supervisor.pools.kubernetes import quota
+from actors.runners.job_supervisor.pools.kubernetes.quota import Place, QuotaQueue
 from tests.environments.kubernetes.holder import launch_of
 
 

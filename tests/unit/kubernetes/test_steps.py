@@ -7,8 +7,9 @@ from unittest import mock
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_supervisor.pools.kubernetes.attempt import PodAttempt
-from actors.backends.job_supervisor.pools.kubernetes.pod import (
+from actors.core.supervisor.launch import InPool
+from actors.runners.job_supervisor.pools.kubernetes.attempt import PodAttempt
+from actors.runners.job_supervisor.pools.kubernetes.pod import (
     JOB,
     SIDECAR,
     ContainerStatus,
@@ -18,9 +19,8 @@ from actors.backends.job_supervisor.pools.kubernetes.pod import (
     State,
     Status,
 )
-from actors.backends.job_supervisor.pools.kubernetes.pod_state import PodState
-from actors.backends.job_supervisor.pools.port import Handover
-from actors.core.supervisor.launch import InPool
+from actors.runners.job_supervisor.pools.kubernetes.pod_state import PodState
+from actors.runners.job_supervisor.pools.port import Handover
 from tests.environments.kubernetes.holder import launch_of
 
 HANDOVER = Handover("key", launch_of("true"), "", 0, False, "")

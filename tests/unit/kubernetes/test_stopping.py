@@ -5,7 +5,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from actors.backends.job_supervisor.pools.kubernetes.signals import plan_for
+from actors.runners.job_supervisor.pools.kubernetes.signals import plan_for
 
 TERM = 1 << 14
 

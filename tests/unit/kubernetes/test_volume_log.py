@@ -2,9 +2,9 @@
 
 import pytest
 
-from actors.backends.job_supervisor.pools.errors import RejectedError
-from actors.backends.job_supervisor.pools.kubernetes.log_reader import HELD_BYTES, Sink
-from actors.backends.job_supervisor.pools.kubernetes.volume_log import VolumeLog
+from actors.runners.job_supervisor.pools.errors import RejectedError
+from actors.runners.job_supervisor.pools.kubernetes.log_reader import HELD_BYTES, Sink
+from actors.runners.job_supervisor.pools.kubernetes.volume_log import VolumeLog
 
 
 def decoded(*readings, size):

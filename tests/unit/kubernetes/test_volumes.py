@@ -11,14 +11,14 @@ import pytest
 from msgspec.structs import replace
 
 from actors.backends.job_files.sent_files import Stamp, read_sent
-from actors.backends.job_supervisor.pools.kubernetes.attempt import PodAttempt
-from actors.backends.job_supervisor.pools.kubernetes.script import ROOT
-from actors.backends.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.backends.job_supervisor.pools.port import Handover
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import InPool, SecretValues, Work
 from actors.folders.collecting import stand_in
+from actors.runners.job_supervisor.pools.kubernetes.attempt import PodAttempt
+from actors.runners.job_supervisor.pools.kubernetes.script import ROOT
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.runners.job_supervisor.pools.port import Handover
 from tests.environments.kubernetes.holder import launch_of
 from tests.unit.files.local_files import write
 from tests.unit.kubernetes.pod_exec import FINISHED, LocalExec

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from actors.backends.job_supervisor.pools.kubernetes.pod import GATE, Pod
-from actors.backends.job_supervisor.pools.kubernetes.witness import Witness
+from actors.runners.job_supervisor.pools.kubernetes.pod import GATE, Pod
+from actors.runners.job_supervisor.pools.kubernetes.witness import Witness
 
 ZERO = "1970-01-01T00:00:00Z"
 WAITING = {"state": {"waiting": {"reason": "PodInitializing"}}}

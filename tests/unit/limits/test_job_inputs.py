@@ -7,10 +7,10 @@ import tarfile
 import pytest
 
 from actors import limits
-from actors.backends.job_supervisor.scripts import module_files
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.errors import ConfigError
+from actors.runners.job_supervisor.scripts import module_files
 from jobd.config_sections.pools import check_pools
 from tests.integration.node_process import until
 from tests.unit.limits.reaching import reach, refused, states
@@ -35,8 +35,8 @@ def test_the_modules_of_a_script(tmp_path, name) -> None:
 @pytest.mark.slow
 @pytest.mark.limits(WASM_MODULE_BYTES=8)
 def test_a_webassembly_module(tmp_path) -> None:
-    from actors.backends.wasm.call import GuestFailed
-    from actors.backends.wasm.compiled import _read
+    from actors.runners.wasm.call import GuestFailed
+    from actors.runners.wasm.compiled import _read
 
     file = tmp_path / "a.wasm"
     file.write_bytes(b"\0asm".ljust(9))

@@ -18,19 +18,19 @@ pytestmark = pytest.mark.slow
 PYTHON = """
 from actors import limits
 limits.PYTHON_INSTALL_S = 0.5
-from actors.backends.job_supervisor.python.runner import Pythons as Runner
+from actors.runners.job_supervisor.python.runner import Pythons as Runner
 """
 WASM = """
-from actors.backends.job_supervisor.wasm import runner
+from actors.runners.job_supervisor.wasm import runner
 lower = "from actors import limits; limits.WASM_COMPILER_BYTES = 32 << 20"
-start = "import runpy; runpy.run_module('actors.backends.wasm', run_name='__main__')"
+start = "import runpy; runpy.run_module('actors.runners.wasm', run_name='__main__')"
 one_thread = "import os; os.environ['RAYON_NUM_THREADS'] = '1'"
 runner._SERVER = (runner._SERVER[0], "-c", f"{lower}; {one_thread}; {start}")
 Runner = runner.Guests
 """
 SERVE = """
 import pathlib, sys
-from actors.backends.job_supervisor.__main__ import serve
+from actors.runners.job_supervisor.__main__ import serve
 serve(pathlib.Path(sys.argv[1]), make_runner=Runner)
 """
 

@@ -12,9 +12,9 @@ from contextlib import closing
 import pytest
 
 from actors import limits
-from actors.backends.ray_gateway import wire
-from actors.backends.ray_gateway.wire import Broken, Channel, in_time
-from actors.backends.ray_gateway.worker.datasets import make_room
+from actors.runners.ray_gateway import wire
+from actors.runners.ray_gateway.wire import Broken, Channel, in_time
+from actors.runners.ray_gateway.worker.datasets import make_room
 from tests.unit.limits.lowering import lowered
 from tests.unit.limits.reaching import states
 

@@ -7,7 +7,6 @@ import pytest
 
 import jobd
 from actors import limits
-from actors.backends.job_supervisor.log_chunks import LogChunks
 from actors.backends.logs.job_log_summaries import LogSummaries
 from actors.backends.logs.job_logs import JobLogs
 from actors.core.gpu.meter import GpuMeter
@@ -16,6 +15,7 @@ from actors.core.metrics.series import Point
 from actors.core.metrics.summary import AttemptMetrics, LogSummary, ReadMetrics
 from actors.core.supervisor.log_record import PARTIAL, STDERR, STDOUT, LogRecord
 from actors.model.metric import Metric
+from actors.runners.job_supervisor.log_chunks import LogChunks
 from tests.unit.metrics.captured import CAPTURED
 from tests.unit.metrics.findings import summarized, values
 

@@ -7,14 +7,14 @@ import tarfile
 
 import pytest
 
-from actors.backends.job_supervisor.pools.copying import CopyError
-from actors.backends.job_supervisor.pools.held_state import HeldState
-from actors.backends.job_supervisor.pools.port import Handover
-from actors.backends.ray_gateway.worker.archives import extract
 from actors.backends.reports.copy_report import read_report
 from actors.core.supervisor.launch import Container, Launch
 from actors.folders.archives import TAR_END
 from actors.folders.state_archive import list_state, state_pieces
+from actors.runners.job_supervisor.pools.copying import CopyError
+from actors.runners.job_supervisor.pools.held_state import HeldState
+from actors.runners.job_supervisor.pools.port import Handover
+from actors.runners.ray_gateway.worker.archives import extract
 from tests.support.small_disk import shrink_disk
 
 

@@ -3,11 +3,11 @@
 import asyncio
 from unittest import mock
 
-from actors.backends.job_supervisor.pools.port import Handover
-from actors.backends.job_supervisor.pools.ray.link import Link
-from actors.backends.ray_gateway.record import Record
-from actors.backends.ray_gateway.wire import OTHER
 from actors.core.supervisor.launch import Launch
+from actors.runners.job_supervisor.pools.port import Handover
+from actors.runners.job_supervisor.pools.ray.link import Link
+from actors.runners.ray_gateway.record import Record
+from actors.runners.ray_gateway.wire import OTHER
 
 
 def test_the_files_for_which_the_head_has_no_room_are_named(tmp_path):

@@ -7,9 +7,9 @@ import threading
 
 import pytest
 
-from actors.backends.job_supervisor.pools.errors import PoolError
-from actors.backends.job_supervisor.pools.ray.dashboard import Dashboard
 from actors.core.supervisor.pools.ray import RaySettings
+from actors.runners.job_supervisor.pools.errors import PoolError
+from actors.runners.job_supervisor.pools.ray.dashboard import Dashboard
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from actors.backends.ray_gateway import storage
-from actors.backends.ray_gateway.storage import Blob, KeptLog
+from actors.runners.ray_gateway import storage
+from actors.runners.ray_gateway.storage import Blob, KeptLog
 
 MIB = 2**20
 

@@ -8,17 +8,17 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.attempt import Attempt
-from actors.backends.job_supervisor.pools import pooled
-from actors.backends.job_supervisor.pools.port import End, left_behind
-from actors.backends.job_supervisor.pools.runner import Pools
-from actors.backends.job_supervisor.runner import Left
-from actors.backends.job_supervisor.spool import chunks_of
+from actors.backends.spool.spool import chunks_of
 from actors.core.supervisor.launch import FolderTerms, InPool, Launch, SecretValues
 from actors.core.supervisor.log_record import STDERR, STDOUT, SUPERVISOR, decode_record
 from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.core.supervisor.supervisor_protocol import Configure
+from actors.runners.job_supervisor.attempt import Attempt
+from actors.runners.job_supervisor.pools import pooled
+from actors.runners.job_supervisor.pools.port import End, left_behind
+from actors.runners.job_supervisor.pools.runner import Pools
+from actors.runners.job_supervisor.runner import Left
 
 pytestmark = pytest.mark.sampled
 

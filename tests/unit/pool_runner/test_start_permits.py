@@ -8,8 +8,8 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.ray_gateway.attempts import Attempts
-from actors.backends.ray_gateway.start_permits import StartPermits
+from actors.runners.ray_gateway.attempts import Attempts
+from actors.runners.ray_gateway.start_permits import StartPermits
 
 
 @pytest.mark.parametrize("is_successor_first", [True, False])

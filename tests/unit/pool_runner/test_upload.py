@@ -1,6 +1,6 @@
 """The code that a pool gets from its holder."""
 
-from actors.backends.job_supervisor.pools import upload
+from actors.runners.job_supervisor.pools import upload
 
 
 def test_a_package_that_only_older_pythons_need_may_be_missing(monkeypatch):

@@ -68,7 +68,7 @@ def test_which_job_is_to_blame_when_ray_acts(own, others, expected):
 
 DATA_LOADER = """
 import os
-from actors.backends.ray_gateway.worker.memory import weigh
+from actors.runners.ray_gateway.worker.memory import weigh
 
 data = b"x" * 100_000_000
 reading, writing = os.pipe()

@@ -7,8 +7,8 @@ import textwrap
 import pytest
 
 from actors import limits
-from actors.backends.python.import_check import check_imports
-from actors.backends.python.module_search import is_missing
+from actors.runners.python.import_check import check_imports
+from actors.runners.python.module_search import is_missing
 
 LIBRARIES = {
     "site-packages/plain/__init__.py": "",

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.python.tracebacks import describe
+from actors.runners.python.tracebacks import describe
 
 
 def decode():

@@ -16,15 +16,6 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from actors.backends.job_supervisor.python.worker import Worker
-from actors.backends.job_supervisor.python.written_files import OWN_FOLDER, move_written
-from actors.backends.python.boundary import Boundary
-from actors.backends.python.calls import call_function
-from actors.backends.python.event_loop import EventLoop
-from actors.backends.python.job_module import JobModule
-from actors.backends.python.sent_files import SentFiles
-from actors.backends.python.watched_files import WatchedFiles
-from actors.backends.python.worker import work
 from actors.core.files.guarded_files import guarded_files, with_guard_list
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.job.waiting.retry import may_retry
@@ -33,6 +24,15 @@ from actors.core.python.worker_settings import differing_settings
 from actors.core.supervisor.launch import Launch, Python, Reuse
 from actors.model.job_files import Artifacts, FileSource
 from actors.model.spec import Checkpoint, JobSpec, Retry
+from actors.runners.job_supervisor.python.worker import Worker
+from actors.runners.job_supervisor.python.written_files import OWN_FOLDER, move_written
+from actors.runners.python.boundary import Boundary
+from actors.runners.python.calls import call_function
+from actors.runners.python.event_loop import EventLoop
+from actors.runners.python.job_module import JobModule
+from actors.runners.python.sent_files import SentFiles
+from actors.runners.python.watched_files import WatchedFiles
+from actors.runners.python.worker import work
 from tests.support.tables import table
 
 LENIENT = {"ignore": ("discarded_changes",)}
@@ -253,7 +253,7 @@ def test_a_change_that_does_not_fail_the_call_is_still_reported(
     function, is_reported, tmp_path, monkeypatch
 ):
     monkeypatch.setenv("JOBD_OUTPUT", str(tmp_path / "output"))
-    monkeypatch.setattr("actors.backends.python.calls.report", (notices := []).append)
+    monkeypatch.setattr("actors.runners.python.calls.report", (notices := []).append)
     call_function(lambda: function, (), Boundary(EventLoop()), SentFiles())
     assert [notice.code for notice in notices] == ["discarded_changes"] * is_reported
 

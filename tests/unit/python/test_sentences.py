@@ -6,10 +6,10 @@ import sys
 
 import pytest
 
-from actors.backends.python.tracebacks import describe
 from actors.core.python import groups
 from actors.core.python.app_check import OTHER_SECRET_KEY, other_app_name, warnings_in
 from actors.core.python.failures import error_type_in, failure_message
+from actors.runners.python.tracebacks import describe
 from jobd.functions.failure import JobFailed
 
 

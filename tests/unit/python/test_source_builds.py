@@ -6,10 +6,10 @@ import os
 
 import pytest
 
-from actors.backends.python import READY
-from actors.backends.python.environments.choice import Needs, environment_of
-from actors.backends.python.environments.source_builds import record_builds
 from actors.core.python.variables import BUILD_RECORD, BUILD_VARIANT
+from actors.runners.python import READY
+from actors.runners.python.environments.choice import Needs, environment_of
+from actors.runners.python.environments.source_builds import record_builds
 
 UNFIT = dict.fromkeys(("JOBD_JOB_ID", "CUDA_VISIBLE_DEVICES", "PYTHONPATH", "HIDDEN"), "1")
 

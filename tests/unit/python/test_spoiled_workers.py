@@ -8,9 +8,9 @@ from functools import partial
 import pytest
 
 import jobd
-from actors.backends.python import boundary
-from actors.backends.python.event_loop import EventLoop
 from actors.core.python.variables import AROUND
+from actors.runners.python import boundary
+from actors.runners.python.event_loop import EventLoop
 
 
 def is_spoiled_by(error, *, has_gpu=True):

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from actors.backends.python.environments import thin
 from actors.core.python.variables import LOCAL_PROJECTS, PROJECT_FOLDER
+from actors.runners.python.environments import thin
 
 
 @pytest.mark.slow

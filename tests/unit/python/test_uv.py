@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.python import install
-from actors.backends.python.environments.uv import UvError, uv_program
+from actors.runners.python import install
+from actors.runners.python.environments.uv import UvError, uv_program
 from tests.docs.pages import ROOT
 
 

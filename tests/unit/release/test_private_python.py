@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.python import READY, install
 from actors.folders.uv_program import find_uv
+from actors.runners.python import READY, install
 from jobd.release.installer import uv
 from jobd.release.installer.index import Sources
 from tests.environments.install.mirror import python_list

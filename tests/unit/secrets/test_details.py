@@ -11,7 +11,6 @@ import pytest
 from msgspec import inspect
 
 from actors import addresses
-from actors.backends.job_supervisor.attempt import Attempt
 from actors.core.job import Ending
 from actors.core.security import secret_forms
 from actors.core.security.masking import with_texts
@@ -23,6 +22,7 @@ from actors.execution.slot import Begin
 from actors.execution.supervisor_link import HeldNow
 from actors.model import keys
 from actors.model.job_files import ArtifactRecord
+from actors.runners.job_supervisor.attempt import Attempt
 from actors.runtime import LoopActor, PassOn, Reply, SimHost, handles
 from actors.store.replica_messages import ExtendTxn, SubmitTxn
 from tests.support.slots import new_slot

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker.request import create_request
-from actors.backends.job_supervisor.containers.engine import Image
 from actors.core.spec import job_from_mapping
 from actors.errors import InvalidSpec
+from actors.runners.job_supervisor.containers.docker.request import create_request
+from actors.runners.job_supervisor.containers.engine import Image
 from jobd.api.jobs.written_job import written_job
 from tests.unit.spec.containers import launch_of, spec_of
 

@@ -10,12 +10,12 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.attempt import Attempt, Limit
-from actors.backends.job_supervisor.spool import Spawned, chunks_behind
-from actors.backends.job_supervisor.wasm.runner import restart_timeouts
+from actors.backends.spool.spool import Spawned, chunks_behind
 from actors.core.supervisor.launch import InPool, Launch, SecretValues
 from actors.core.supervisor.log_record import STDERR, STDOUT, Torn, decode_record
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED_IN_TIME
+from actors.runners.job_supervisor.attempt import Attempt, Limit
+from actors.runners.job_supervisor.wasm.runner import restart_timeouts
 from tests.unit.limits.reaching import refused
 
 

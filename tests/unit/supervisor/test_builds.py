@@ -8,18 +8,18 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.containers.build_contexts import Contexts
-from actors.backends.job_supervisor.containers.build_files import _registry_for_login
-from actors.backends.job_supervisor.containers.docker.build_process import log_lines, output_of
-from actors.backends.job_supervisor.containers.docker.builder import Builder
-from actors.backends.job_supervisor.containers.docker.traits import Traits
-from actors.backends.job_supervisor.containers.engine import BuildFiles
-from actors.backends.job_supervisor.containers.problems import CannotStartError, failed_build
 from actors.backends.reports.build_records import BuildRecord, BuildRecords
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Build, Container
 from actors.core.text.dockerfile import Dockerfile
 from actors.model.build import lasting_name
+from actors.runners.job_supervisor.containers.build_contexts import Contexts
+from actors.runners.job_supervisor.containers.build_files import _registry_for_login
+from actors.runners.job_supervisor.containers.docker.build_process import log_lines, output_of
+from actors.runners.job_supervisor.containers.docker.builder import Builder
+from actors.runners.job_supervisor.containers.docker.traits import Traits
+from actors.runners.job_supervisor.containers.engine import BuildFiles
+from actors.runners.job_supervisor.containers.problems import CannotStartError, failed_build
 
 
 @pytest.mark.slow

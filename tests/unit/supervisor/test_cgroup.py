@@ -9,15 +9,15 @@ from unittest import mock
 
 import pytest
 
-from actors.backends.job_supervisor.attempt import Attempt
-from actors.backends.job_supervisor.commands import runner
-from actors.backends.job_supervisor.commands.cgroup import Cgroups, Group
-from actors.backends.job_supervisor.containers import container
-from actors.backends.job_supervisor.containers.engine import NO_IMAGE
-from actors.backends.job_supervisor.containers.problems import CannotStartError
-from actors.backends.job_supervisor.spool import chunks_behind
+from actors.backends.spool.spool import chunks_behind
 from actors.core.supervisor.launch import Container, Launch
 from actors.model import keys
+from actors.runners.job_supervisor.attempt import Attempt
+from actors.runners.job_supervisor.commands import runner
+from actors.runners.job_supervisor.commands.cgroup import Cgroups, Group
+from actors.runners.job_supervisor.containers import container
+from actors.runners.job_supervisor.containers.engine import NO_IMAGE
+from actors.runners.job_supervisor.containers.problems import CannotStartError
 
 V2_FILES = ("cgroup.procs", "cgroup.kill", "cgroup.events", "cgroup.subtree_control")
 

@@ -6,9 +6,9 @@ import shlex
 
 import pytest
 
-from actors.backends.job_supervisor.containers.engine import Image
-from actors.backends.job_supervisor.containers.start import Start, choose_start, start_note
 from actors.core.supervisor.launch import Container, Launch, Volume, Work
+from actors.runners.job_supervisor.containers.engine import Image
+from actors.runners.job_supervisor.containers.start import Start, choose_start, start_note
 
 IN_IMAGE = {"/app/train.py", "/app/run", "/app/pkg/__main__.py", "/app/data.csv", "/train.py"}
 WITH_ARTIFACTS = Work(

@@ -15,19 +15,19 @@ from docker.api.client import APIClient
 from docker.errors import APIError
 
 from actors.backends.engines.container_engine import engine_sockets, find_engine
-from actors.backends.job_supervisor.containers.advice import advice_on, complaints_in
-from actors.backends.job_supervisor.containers.docker import creation, images
-from actors.backends.job_supervisor.containers.docker.daemon import refusing
-from actors.backends.job_supervisor.containers.docker.gpus import given_gpus
-from actors.backends.job_supervisor.containers.docker.images import Progress
-from actors.backends.job_supervisor.containers.docker.kept_output import in_utc
-from actors.backends.job_supervisor.containers.docker.mounts import mounts
-from actors.backends.job_supervisor.containers.docker.request import create_request
-from actors.backends.job_supervisor.containers.meter import Meter, Usage
-from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
-from actors.backends.job_supervisor.containers.volumes import with_volumes_ready
 from actors.core.supervisor.container_rules import Injection
 from actors.core.supervisor.launch import Container, Launch, SecretValues, Volume
+from actors.runners.job_supervisor.containers.advice import advice_on, complaints_in
+from actors.runners.job_supervisor.containers.docker import creation, images
+from actors.runners.job_supervisor.containers.docker.daemon import refusing
+from actors.runners.job_supervisor.containers.docker.gpus import given_gpus
+from actors.runners.job_supervisor.containers.docker.images import Progress
+from actors.runners.job_supervisor.containers.docker.kept_output import in_utc
+from actors.runners.job_supervisor.containers.docker.mounts import mounts
+from actors.runners.job_supervisor.containers.docker.request import create_request
+from actors.runners.job_supervisor.containers.meter import Meter, Usage
+from actors.runners.job_supervisor.containers.problems import CannotStartError, cannot
+from actors.runners.job_supervisor.containers.volumes import with_volumes_ready
 from tests.integration.node_process import until
 from tests.unit.limits.lowering import lowered
 

@@ -3,9 +3,9 @@
 import time
 from unittest import mock
 
-from actors.backends.job_supervisor.attempts import Attempts
 from actors.core.supervisor.launch import Launch, SecretValues
 from actors.core.supervisor.supervisor_protocol import encode_frame
+from actors.runners.job_supervisor.attempts import Attempts
 
 
 def detail_of(directory, runner, **fields):
@@ -19,7 +19,7 @@ def detail_of(directory, runner, **fields):
 
 
 def test_the_message_is_left_out_if_the_secrets_cannot_be_masked(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr("actors.backends.job_supervisor.attempt.forms_of", int)
+    monkeypatch.setattr("actors.runners.job_supervisor.attempt.forms_of", int)
     detail = detail_of(tmp_path, mock.Mock(), secrets=SecretValues({"KEY": "hunter2"}))
     assert "internal error (ValueError)" in detail
     assert "hunter2" not in capsys.readouterr().err

@@ -17,16 +17,16 @@ import pytest
 from actors.backends.cri import messages as cri
 from actors.backends.cri.engine_setup import Setup, setup_of
 from actors.backends.cri.protobuf import decode, encode
-from actors.backends.job_supervisor.containers.cri import log_file
-from actors.backends.job_supervisor.containers.cri.engine import CriEngine
-from actors.backends.job_supervisor.containers.cri.files import mounted_paths
-from actors.backends.job_supervisor.containers.cri.log_file import LogFile, output_in
-from actors.backends.job_supervisor.containers.cri.request import sandbox_config, unsupported
-from actors.backends.job_supervisor.containers.problems import CannotStartError, cannot
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Container, Launch, Volume
 from actors.core.supervisor.log_record import STDERR, STDOUT
 from actors.errors import ConfigError
+from actors.runners.job_supervisor.containers.cri import log_file
+from actors.runners.job_supervisor.containers.cri.engine import CriEngine
+from actors.runners.job_supervisor.containers.cri.files import mounted_paths
+from actors.runners.job_supervisor.containers.cri.log_file import LogFile, output_in
+from actors.runners.job_supervisor.containers.cri.request import sandbox_config, unsupported
+from actors.runners.job_supervisor.containers.problems import CannotStartError, cannot
 from jobd import config
 from jobd.doctor.containers import containers
 from jobd.doctor.subject import Subject

@@ -5,9 +5,9 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from actors.backends.job_supervisor.output import find_output
 from actors.model.codec import decode
 from actors.model.job import Output
+from actors.runners.job_supervisor.output import find_output
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,8 @@ from socketserver import ThreadingUnixStreamServer
 import pytest
 import requests
 
-from actors.backends.job_supervisor.containers.docker.client import Client
-from actors.backends.job_supervisor.containers.docker.search import changes_of
+from actors.runners.job_supervisor.containers.docker.client import Client
+from actors.runners.job_supervisor.containers.docker.search import changes_of
 from tests.unit.limits.lowering import lowered
 
 

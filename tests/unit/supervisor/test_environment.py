@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from actors.backends.job_supervisor.environment import base_environment
+from actors.runners.job_supervisor.environment import base_environment
 
 
 def test_jobs_under_wsl_find_the_programs_of_the_gpu_driver(monkeypatch):

@@ -10,12 +10,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.commands.spawn import Child
-from actors.backends.job_supervisor.poller import Poller
-from actors.backends.job_supervisor.python.idle_workers import IdleWorkers
-from actors.backends.job_supervisor.python.spare_memory import spare_bytes
-from actors.backends.job_supervisor.python.worker import Worker
-from actors.backends.job_supervisor.python.worker_history import NODE_STOPPED, WorkerHistory
 from actors.core.supervisor.launch import Reuse
 from actors.limits import (
     REUSED_WORKER_CALLS,
@@ -24,6 +18,12 @@ from actors.limits import (
     REUSED_WORKER_IDLE_S,
     REUSED_WORKERS,
 )
+from actors.runners.job_supervisor.commands.spawn import Child
+from actors.runners.job_supervisor.poller import Poller
+from actors.runners.job_supervisor.python.idle_workers import IdleWorkers
+from actors.runners.job_supervisor.python.spare_memory import spare_bytes
+from actors.runners.job_supervisor.python.worker import Worker
+from actors.runners.job_supervisor.python.worker_history import NODE_STOPPED, WorkerHistory
 
 
 @pytest.fixture

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.log_writer import LogWriter
-from actors.backends.job_supervisor.spool import chunk_name, chunks_behind
 from actors.backends.logs import job_logs
 from actors.backends.logs.job_log_archive import Archive
 from actors.backends.logs.job_logs import JobLogs
+from actors.backends.spool.spool import chunk_name, chunks_behind
 from actors.core.supervisor.log_record import STDOUT
 from actors.errors import InvalidInput, NotFound, ReadOnly, StorageFailed
+from actors.runners.job_supervisor.log_writer import LogWriter
 from tests.support.archived_logs import archived, key, prune, spooled, text_of
 
 

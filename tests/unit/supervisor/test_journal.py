@@ -8,8 +8,8 @@ from threading import Thread
 
 import pytest
 
-from actors.backends.job_supervisor import journal as module
-from actors.backends.job_supervisor.journal import Entry, Journal, Spawned, find_entry
+from actors.backends.spool import journal as module
+from actors.backends.spool.journal import Entry, Journal, Spawned, find_entry
 from actors.core.supervisor.supervisor_protocol import ExitRecord
 
 ENTRY = Entry("a", 7, "boot")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker.kept_output import Reader
+from actors.runners.job_supervisor.containers.docker.kept_output import Reader
 
 
 def new(spooled: bytes, kept: list[bytes]) -> bytes | None:

@@ -9,9 +9,8 @@ import msgspec
 import pytest
 from hypothesis import strategies as st
 
-from actors.backends.job_supervisor.log_writer import LogWriter
-from actors.backends.job_supervisor.spool import logged_seq
 from actors.backends.logs.job_logs import JobLogs
+from actors.backends.spool.spool import logged_seq
 from actors.core.disk.ports import LogPage
 from actors.core.supervisor.log_record import (
     PARTIAL,
@@ -25,6 +24,7 @@ from actors.core.supervisor.log_record import (
     lines_of,
 )
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.runners.job_supervisor.log_writer import LogWriter
 from tests.support.properties import examples, given
 
 pytestmark = pytest.mark.slow

@@ -7,8 +7,8 @@ from threading import Thread
 
 import pytest
 
-from actors.backends.job_supervisor.peer import Peer
 from actors.core.supervisor.supervisor_protocol import Call, FrameReader, Listing, SupervisorFrame
+from actors.runners.job_supervisor.peer import Peer
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.commands.posix_spawn import spawn_session
+from actors.runners.job_supervisor.commands.posix_spawn import spawn_session
 
 
 def output_of(tmp_path: Path, script: str, environment: dict[str, str]) -> tuple[int, list[str]]:

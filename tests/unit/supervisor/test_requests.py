@@ -4,8 +4,8 @@ import json
 import queue
 import sys
 
-from actors.backends.javascript.messages import Call
-from actors.backends.job_supervisor.scripts.requests import Requests
+from actors.runners.javascript.messages import Call
+from actors.runners.job_supervisor.scripts.requests import Requests
 
 
 def test_a_request_fails_if_an_upgrade_has_made_the_http_client_unloadable(monkeypatch):

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.commands.process import Process
-from actors.backends.job_supervisor.commands.spawn import Child
-from actors.backends.job_supervisor.spool import Entry, Spool, left_directory
+from actors.backends.spool.spool import Entry, Spool, left_directory
 from actors.core.supervisor.launch import Launch, Python
 from actors.core.supervisor.supervisor_protocol import ExitRecord
+from actors.runners.job_supervisor.commands.process import Process
+from actors.runners.job_supervisor.commands.spawn import Child
 from tests.support.tables import table
 
 

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_supervisor.containers.docker.gpus import way_of
-from actors.backends.job_supervisor.containers.problems import NOT_STARTED, cannot
+from actors.runners.job_supervisor.containers.docker.gpus import way_of
+from actors.runners.job_supervisor.containers.problems import NOT_STARTED, cannot
 from jobd.doctor.toolkit import cdi_file, toolkit
 
 

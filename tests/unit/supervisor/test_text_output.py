@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.output import find_output
 from actors.core.spec import job_from_mapping, read_output
 from actors.errors import InvalidSpec
+from actors.runners.job_supervisor.output import find_output
 
 LONG = "a" + "ü" * 100_000
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from actors.backends.job_supervisor.python.warm_up import WarmUps
 from actors.limits import GPU_WORKER_WARM_UP_S as LIMIT_S
+from actors.runners.job_supervisor.python.warm_up import WarmUps
 
 
 @pytest.fixture

@@ -11,10 +11,10 @@ from types import SimpleNamespace
 import pytest
 
 from actors import addresses
-from actors.backends.job_supervisor import origin
 from actors.core.store.txn import Txn
 from actors.core.supervisor.supervisor_protocol import VERSION
 from actors.model import keys
+from actors.runners.job_supervisor import origin
 from jobd.node.wiring import old_supervisors as module
 from jobd.node.wiring.upgrades import FORMATS
 from tests.support.parts import need

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from actors.backends.wasm.compiled import make_room
+from actors.runners.wasm.compiled import make_room
 
 
 @pytest.mark.limits("WASM_CACHE_BYTES")

@@ -1,1 +1,1 @@
-"""Run attempts in a pool: one runner for all engines, and a package for each engine."""
+"""Entry points of 0.9.0. `actors/backends/old_entry_points.py` says when they go."""

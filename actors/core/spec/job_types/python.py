@@ -188,7 +188,7 @@ PYTHON: Final = JobType(
     rules=IsolationRules(),
     launch=_launch,
     directory="python",
-    runner="actors.backends.job_supervisor.python.reusing:ReusingPythons",
+    runner="actors.runners.job_supervisor.python.reusing:ReusingPythons",
     starts_on_demand=True,
     has_token=True,
 )

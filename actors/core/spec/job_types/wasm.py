@@ -82,7 +82,7 @@ WASM: Final = JobType(
     rules=None,
     launch=_launch,
     directory="wasm",
-    runner="actors.backends.job_supervisor.wasm.runner:Guests",
+    runner="actors.runners.job_supervisor.wasm.runner:Guests",
     extra=extras.WASM,
     starts_on_demand=True,
 )

@@ -18,7 +18,7 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.job_supervisor.endpoint import connect
+from actors.backends.spool.endpoint import connect
 from actors.core.spec.job_types import JOB_TYPES
 from tests.integration.node_process import NodeProcess, until
 from tests.support.parts import need

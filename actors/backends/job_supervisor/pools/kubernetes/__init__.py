@@ -1,1 +1,1 @@
-"""The Kubernetes pool: one bare Pod for each attempt of a container job."""
+"""Entry points of 0.9.0. `actors/backends/old_entry_points.py` says when they go."""

@@ -1,1 +1,0 @@
-"""The job supervisor's side of a Ray pool. The other side is `actors.backends.ray_gateway`."""

@@ -1,1 +1,0 @@
-"""The runner of WebAssembly jobs. Their own program is `actors/backends/wasm`."""

@@ -1,0 +1,8 @@
+"""A job supervisor of 0.9.0 starts its fork server for WebAssembly by this name."""
+
+from __future__ import annotations
+
+import runpy
+
+if __name__ == "__main__":
+    runpy.run_module("actors.runners.wasm", run_name="__main__", alter_sys=True)

@@ -1,0 +1,217 @@
+"""The Kubernetes pool. One thread does all its work, in an asyncio task for each attempt."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+import traceback
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import Any, Final
+
+from actors.backends.job_files.other_files import Pace
+from actors.core.supervisor.supervisor_protocol import Configure
+from actors.runners.job_supervisor.complaints import complain
+from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
+from actors.runners.job_supervisor.pools.kubernetes.api import Api
+from actors.runners.job_supervisor.pools.kubernetes.attempt import Cluster, PodAttempt
+from actors.runners.job_supervisor.pools.kubernetes.holding import Holding
+from actors.runners.job_supervisor.pools.kubernetes.log import LogConnections
+from actors.runners.job_supervisor.pools.kubernetes.manifest import Holder
+from actors.runners.job_supervisor.pools.kubernetes.outcome import is_overdue
+from actors.runners.job_supervisor.pools.kubernetes.pod import JOB, Pod
+from actors.runners.job_supervisor.pools.kubernetes.pods import Pods
+from actors.runners.job_supervisor.pools.kubernetes.programs import as_container
+from actors.runners.job_supervisor.pools.kubernetes.quota import QuotaQueue
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.runners.job_supervisor.pools.port import Events, Handover, working_for
+
+_TLS_SHUTDOWN_S: Final = 0.25  # for connections that were closing; aiohttp doesn't wait for them
+_FIRST_PAUSE_S: Final = 0.5  # between two tries to connect; it doubles
+_LONGEST_PAUSE_S: Final = 5.0
+_STRAYS_S: Final = 60.0  # the longest wait for the jobs of given-up attempts to end
+
+
+class KubernetesPool:
+    """Implements `Pool`, by passing each request to the thread."""
+
+    enforces_timeouts = False  # the sidecar enforces `timeout`, but it can't see the log
+
+    def __init__(self, frame: Configure, events: Events) -> None:
+        self._loop = asyncio.new_event_loop()
+        self._requests: asyncio.Queue[tuple[str, Callable[[_Holder], None]] | None]
+        self._requests = asyncio.Queue()
+        threading.Thread(target=self._run, args=(frame, events), daemon=True).start()
+
+    def attach(self, handover: Handover) -> None:
+        """Start or follow an attempt, unless that is under way."""
+        self._ask(handover.key, lambda holder: holder.attach(handover))
+
+    def kill(self, key: str, reason: str, grace_s: float) -> None:
+        """End an attempt."""
+        self._ask(key, lambda holder: holder.kill(key, reason, grace_s))
+
+    def forget(self, key: str) -> None:
+        """Delete an attempt's Pod."""
+        self._ask(key, lambda holder: holder.forget(key))
+
+    def close(self) -> None:
+        """End the thread."""
+        self._loop.call_soon_threadsafe(self._requests.put_nowait, None)
+
+    def _ask(self, key: str, request: Callable[[_Holder], None]) -> None:
+        self._loop.call_soon_threadsafe(self._requests.put_nowait, (key, request))
+
+    def _run(self, frame: Configure, events: Events) -> None:
+        async def serve() -> None:
+            holder = _Holder(frame, events)
+            while (request := await self._requests.get()) is not None:
+                key, carry_out = request
+                with working_for(key, events):
+                    carry_out(holder)
+            await holder.close()
+
+        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
+            runner.run(serve())
+
+
+class _Holder:
+    """Keeps the connection to the cluster, and the tasks of the attempts."""
+
+    def __init__(self, frame: Configure, events: Events) -> None:
+        settings = frame.settings.kubernetes
+        assert settings is not None, "this is a Kubernetes pool"
+        holder, api = Holder(frame.cluster, frame.pool, frame.epoch), Api(settings)
+        self._cluster = Cluster(
+            holder=holder,
+            settings=settings,
+            events=events,
+            usable=asyncio.Event(),
+            api=api,
+            holding=Holding(api, holder),
+            pods=Pods(api, holder, self._changed),
+            sidecars=Sidecars(api),
+            logs=LogConnections(),
+            quota=QuotaQueue(),
+            pace=Pace(),
+        )
+        self._known = frozenset(frame.attempts)
+        self._has_connected = False
+        self._attempts: dict[str, tuple[PodAttempt, asyncio.Task[None]]] = {}
+        self._deleting: set[str] = set()
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._spawn(self._stay_connected())
+
+    async def close(self) -> None:
+        """End all tasks, and change nothing in the cluster."""
+        for task in self._tasks:
+            task.cancel()
+        # This aborts their connections. A task would begin a TLS shutdown that outlasts the loop.
+        await self._cluster.api.close()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.sleep(_TLS_SHUTDOWN_S)
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    # -- the connection
+
+    async def _stay_connected(self) -> None:
+        cluster, pause_s = self._cluster, _FIRST_PAUSE_S
+        while True:
+            try:
+                await self._connect_and_watch()
+            except PoolError as error:
+                failure = error
+            except RejectedError as error:
+                failure = PoolError(
+                    "unreachable",
+                    f"the API server {cluster.api.server} responds with an error ({error}); check "
+                    "the health of the cluster",
+                )
+            except Exception as error:  # else the pool would be stuck without a word
+                complain(traceback.format_exc())
+                failure = PoolError("unusable", f"its job supervisor has failed: {error!r}")
+            was_usable = cluster.usable.is_set()
+            cluster.usable.clear()
+            # A watch may break although the cluster is well, which the next try shows.
+            if not was_usable or failure.problem != "unreachable":
+                cluster.events.problem(failure.problem, str(failure))
+                cluster.api.doubt_access()
+            if failure.problem == "fenced":
+                return
+            pause_s = _FIRST_PAUSE_S if was_usable else min(2 * pause_s, _LONGEST_PAUSE_S)
+            await asyncio.sleep(pause_s)
+
+    async def _connect_and_watch(self) -> None:
+        cluster = self._cluster
+        version = await cluster.holding.take()
+        await cluster.pods.load()
+        announcing = self._spawn(self._announce(version))
+        try:
+            while True:
+                ended = [key for key, (_, task) in self._attempts.items() if task.done()]
+                cluster.events.listed([*cluster.pods.by_key, *ended])
+                await asyncio.gather(cluster.pods.watch(), asyncio.sleep(_FIRST_PAUSE_S))
+                await cluster.holding.renew()
+        finally:
+            announcing.cancel()
+
+    async def _announce(self, version: str) -> None:
+        """Report the connection once no stray can overlap with the retry of its attempt."""
+        pods, until = self._cluster.pods, time.monotonic() + _STRAYS_S
+        while not self._has_connected and time.monotonic() < until:
+            strays = (pod for key, pod in pods.by_key.items() if key not in self._known)
+            if all(pod.is_over or pod.container(JOB).state.terminated for pod in strays):
+                break
+            await asyncio.sleep(_FIRST_PAUSE_S)
+        self._has_connected = True
+        self._cluster.usable.set()
+        self._cluster.events.connected(version)
+
+    def _changed(self, pod: Pod, change: str) -> None:
+        if pod.key in self._attempts:
+            with working_for(pod.key, self._cluster.events):
+                self._attempts[pod.key][0].see(pod, change)
+
+    # -- requests
+
+    def attach(self, handover: Handover) -> None:
+        """Start the task of an attempt. It is kept until `forget`, so repetitions are ignored."""
+        if handover.key not in self._attempts:
+            attempt = PodAttempt(self._cluster, as_container(handover, self._cluster.settings))
+            if (pod := self._cluster.pods.by_key.get(handover.key)) is not None:
+                attempt.see(pod, "")
+            self._attempts[handover.key] = attempt, self._spawn(self._follow(handover.key, attempt))
+
+    async def _follow(self, key: str, attempt: PodAttempt) -> None:
+        with working_for(key, self._cluster.events):
+            self._cluster.events.ended(key, await attempt.run())
+
+    def kill(self, key: str, reason: str, grace_s: float) -> None:
+        """End an attempt."""
+        if key in self._attempts:
+            self._attempts[key][0].kill(reason, grace_s)
+
+    def forget(self, key: str) -> None:
+        """Delete an attempt's Pod. If that fails, the next listing brings the request again."""
+        if key in self._attempts:
+            self._attempts.pop(key)[1].cancel()
+        if key not in self._deleting:
+            self._deleting.add(key)
+            self._spawn(self._delete(key)).add_done_callback(lambda _: self._deleting.remove(key))
+
+    async def _delete(self, key: str) -> None:
+        cluster = self._cluster
+        pod = cluster.pods.by_key.get(key)
+        if pod is None or pod.metadata.epoch > cluster.holder.epoch:
+            return
+        with suppress(PoolError, RejectedError):
+            if pod.metadata.deletion_timestamp is None:
+                await cluster.pods.delete(pod, 1)
+            elif is_overdue(pod, cluster.api.now()):
+                await cluster.pods.delete(pod, 0)

@@ -1,0 +1,1 @@
+"""The runner of WebAssembly jobs. Their own program is `actors/runners/wasm`."""
