@@ -34,7 +34,7 @@ BREAKS = (
     ),
     (
         "actors/backends/disks/planted.py",
-        "import actors.backends.directories.work_directories",
+        "import actors.backends.job_folders.work_directories",
         "Backends and runners have no import cycles",
     ),
     ("actors/backends/planted.py", "import actors.runners", "Packages of actors import only"),

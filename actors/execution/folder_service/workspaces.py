@@ -12,7 +12,7 @@ and none walks the workspace, so the files of earlier runs don't delay a start.
 3. A first attempt creates the folder, and then commits its node.
 4. The node stores the artifacts of the run before, if that run lacks them.
 5. The node updates the files, but only while the attempt is open
-   (`backends/directories/folder_update.py`).
+   (`backends/job_folders/folder_update.py`).
 """
 
 from __future__ import annotations

@@ -14,8 +14,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from actors.backends.job_files.sent_files import Stamp, note_unwritten
-from actors.backends.job_files.work_files import folder_stamps, listed_in
+from actors.backends.job_folders.sent_files import Stamp, note_unwritten
+from actors.backends.job_folders.work_files import folder_stamps, listed_in
 from actors.core.files.caches import Caches
 from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK

@@ -19,7 +19,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from actors.backends.job_files.other_files import Pace
+from actors.backends.job_folders.other_files import Pace
 from actors.limits import (
     DISK_LOW_FLOORS,
     RAY_GATEWAY_FREE_BYTES,

@@ -12,8 +12,8 @@ from collections.abc import Callable
 from typing import Final
 
 from actors import addresses
-from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.folder_store.kept import protect_folder
+from actors.backends.job_folders.kept import protect_folder
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.cluster.adoption import AskDescent, Descent, may_leave, why_not_follow
 from actors.core.consensus.group import Group
 from actors.core.files.kept import is_job_folder, job_folder

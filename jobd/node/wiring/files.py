@@ -9,7 +9,7 @@ from typing import Final
 
 from actors import addresses, limits
 from actors.backends.chunk_store import DiskChunks
-from actors.backends.directories.tree_directories import TreeDirectories
+from actors.backends.job_folders.tree_directories import TreeDirectories
 from actors.controllers.file_sets import FileSetHome
 from actors.core.cluster.peers import Peers
 from actors.core.store.view import View

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from actors.backends.disk_users.engine import open_store
 from actors.backends.engines.container_engine import engine_sockets, find_engine, lacks_extra
-from actors.backends.job_files.home_volumes import HomeVolumes
+from actors.backends.job_folders.home_volumes import HomeVolumes
 from actors.execution.folder_service.kept import Membership
 from actors.execution.volume_reports import report_volumes
 from actors.model.volume import CONTAINER

@@ -12,21 +12,21 @@ from pathlib import Path
 from typing import Final
 
 from actors import addresses, limits
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.engines.container_engine import engine_sockets, find_engine, measure_engine
 from actors.backends.engines.engine_address import is_cri
 from actors.backends.engines.engine_files import KeptVolumes
 from actors.backends.fetch.downloads import download
 from actors.backends.fetch.git import fetch_commit, resolve_ref
 from actors.backends.fetch.session import Allowed
-from actors.backends.folder_store.contents import FolderContents
-from actors.backends.folder_store.kept import KeptDirectories
-from actors.backends.folder_store.paths import FolderPaths
-from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.folder_store.workspaces import WorkspaceDirectories
-from actors.backends.job_files.home_volumes import HomeVolumes
-from actors.backends.job_files.regular_copies import copy_regularly
-from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals, fill_copy
+from actors.backends.job_folders.arrival import ArrivingFolder, drop_arrivals, fill_copy
+from actors.backends.job_folders.contents import FolderContents
+from actors.backends.job_folders.home_volumes import HomeVolumes
+from actors.backends.job_folders.kept import KeptDirectories
+from actors.backends.job_folders.paths import FolderPaths
+from actors.backends.job_folders.regular_copies import copy_regularly
+from actors.backends.job_folders.shared import JobDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
+from actors.backends.job_folders.workspaces import WorkspaceDirectories
 from actors.backends.s3 import S3Objects
 from actors.controllers.expiry import ExpiryHome
 from actors.core.cluster.peers import Peers

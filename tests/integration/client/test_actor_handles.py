@@ -36,7 +36,7 @@ REPORT = {
 }
 SLOW_DISK = """
 import os, time
-from actors.backends.directories import work_directories
+from actors.backends.job_folders import work_directories
 find = work_directories.artifacts_in
 def slowly(top, *arguments):
     while os.path.exists({!r}):

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 from msgspec.structs import astuple, replace
 
-from actors.backends.job_files.sent_files import SENT, commit, read_sent
+from actors.backends.job_folders.sent_files import SENT, commit, read_sent
 from tests.integration.containers.conftest import ENGINE
 from tests.integration.containers.jobs import IMAGE, lines, submit
 from tests.integration.containers.kills import kill_node_and_supervisor

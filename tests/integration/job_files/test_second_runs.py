@@ -49,7 +49,7 @@ def test_a_resume_gets_its_path_back_and_nothing_is_removed(project):
 
 _CRASH_AFTER = """
 import os
-from actors.backends.folder_store.paths import FolderPaths
+from actors.backends.job_folders.paths import FolderPaths
 from actors.execution.folder_service import keeper
 keeper._SWEEP_EVERY_S = 0.2
 def crash_once_after(step):

@@ -18,7 +18,7 @@ from contextlib import closing, suppress
 import msgspec
 import pytest
 
-from actors.backends.job_files.sent_files import SentFiles, commit, stamps_in
+from actors.backends.job_folders.sent_files import SentFiles, commit, stamps_in
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.python import groups

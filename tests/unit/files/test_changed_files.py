@@ -11,7 +11,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_files.sent_files import Stamp
+from actors.backends.job_folders.sent_files import Stamp
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ARCHIVE, ENTRIES

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from actors import limits
-from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.patterns import Patterns
 from actors.errors import InvalidInput
 from actors.folders.collecting import artifacts_in

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from actors.backends.job_files.sent_files import Stamp, read_sent
+from actors.backends.job_folders.sent_files import Stamp, read_sent
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import Launch, Work

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from actors import limits
-from actors.backends.directories.tree_directories import TreeDirectories
+from actors.backends.job_folders.tree_directories import TreeDirectories
 from actors.core.disk.usage import DiskUsage
 from actors.core.files import holders, references
 from actors.core.store.txn import Txn

@@ -12,7 +12,7 @@ from contextlib import asynccontextmanager
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.folder_store.kept import protect_folder
+from actors.backends.job_folders.kept import protect_folder
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.patterns import Patterns

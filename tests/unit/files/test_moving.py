@@ -5,12 +5,12 @@ import subprocess
 
 import pytest
 
-from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.folder_store.paths import FolderPaths
-from actors.backends.job_files.secret_files import write_secret_files
-from actors.backends.job_files.sent_files import note_sent, read_sent
-from actors.backends.moving.arrival import ArrivingFolder, drop_arrivals
-from actors.backends.moving.departure import Departure, Snapshot, stamps_of
+from actors.backends.job_folders.arrival import ArrivingFolder, drop_arrivals
+from actors.backends.job_folders.departure import Departure, Snapshot, stamps_of
+from actors.backends.job_folders.paths import FolderPaths
+from actors.backends.job_folders.secret_files import write_secret_files
+from actors.backends.job_folders.sent_files import note_sent, read_sent
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.saved_state import MANIFEST, EarlierCopy, Recipient
 from actors.core.files.settling import Cut

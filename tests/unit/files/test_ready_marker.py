@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from actors.backends.directories import work_directories
-from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.job_folders import work_directories
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.model import keys
 
 ATTEMPT = keys.attempt("01mb8qbra4ragkck153d9c7btx", 0, 1)

@@ -7,10 +7,10 @@ from itertools import count
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.folder_store.contents import FolderContents
-from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.job_files import sent_files
+from actors.backends.job_folders import sent_files
+from actors.backends.job_folders.contents import FolderContents
+from actors.backends.job_folders.shared import JobDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, job_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of

@@ -7,7 +7,7 @@ import pwd
 
 import pytest
 
-from actors.backends.job_files.home_volumes import HomeVolumes
+from actors.backends.job_folders.home_volumes import HomeVolumes
 from actors.core.files.layout import leaving_room
 from actors.core.files.listing import FileEntry
 from actors.core.pipeline_spec.defaults import with_valid_defaults

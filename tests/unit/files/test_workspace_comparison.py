@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from actors.backends.directories.workspace_comparison import Comparison
+from actors.backends.job_folders.workspace_comparison import Comparison
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.times import SECOND_NS, in_later_second
 from actors.core.files.workspace_conflicts import OutOfTime, differs_by_stamp

@@ -9,12 +9,12 @@ from itertools import count
 
 import pytest
 
-from actors.backends.directories.folder_update import FolderUpdate
-from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.folder_store.contents import FolderContents
-from actors.backends.folder_store.kept import KeptDirectories
-from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.job_files import sent_files
+from actors.backends.job_folders import sent_files
+from actors.backends.job_folders.contents import FolderContents
+from actors.backends.job_folders.folder_update import FolderUpdate
+from actors.backends.job_folders.kept import KeptDirectories
+from actors.backends.job_folders.shared import JobDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, workspace_folder
 from actors.core.files.layout import lay_out
 from actors.core.files.listing import FileEntry, digest_of

@@ -9,14 +9,14 @@ import threading
 import pytest
 
 from actors import limits
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disk_users.directories import OtherData
-from actors.backends.folder_store.contents import FolderContents
-from actors.backends.folder_store.kept import KeptDirectories
-from actors.backends.folder_store.workspaces import WorkspaceDirectories
-from actors.backends.job_files import sent_files
-from actors.backends.job_files.secret_files import write_secret_files
-from actors.backends.job_files.sent_files import SentFiles, commit
+from actors.backends.job_folders import sent_files
+from actors.backends.job_folders.contents import FolderContents
+from actors.backends.job_folders.kept import KeptDirectories
+from actors.backends.job_folders.secret_files import write_secret_files
+from actors.backends.job_folders.sent_files import SentFiles, commit
+from actors.backends.job_folders.work_directories import WorkDirectories
+from actors.backends.job_folders.workspaces import WorkspaceDirectories
 from actors.core.disk.workspace_paths import (
     PathDeletion,
     checked_paths,
@@ -144,7 +144,7 @@ def test_a_deletion_is_noted_first_or_else_once_it_has_made_room(node, monkeypat
         sent_files.commit(*arguments)
 
     monkeypatch.setattr(sent_files, "sync_file_system", lambda _: None)
-    monkeypatch.setattr("actors.backends.folder_store.workspaces.commit", commit)
+    monkeypatch.setattr("actors.backends.job_folders.workspaces.commit", commit)
     before_ms = SystemClock().now_ms()
     asyncio.run(node.delete())
     old_ms, new_ms = _deleted_ms(node, "old", "new")

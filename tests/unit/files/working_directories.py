@@ -6,11 +6,11 @@ from contextlib import asynccontextmanager
 from functools import partial
 
 from actors import addresses
-from actors.backends.directories.tree_directories import TreeDirectories
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.fetch.git import fetch_commit
 from actors.backends.fetch.session import Allowed
-from actors.backends.job_files.home_volumes import HomeVolumes
+from actors.backends.job_folders.home_volumes import HomeVolumes
+from actors.backends.job_folders.tree_directories import TreeDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.listing import digest_of
 from actors.execution.folder_service.kept import Membership
 from actors.execution.inputs.git_files import GitFiles

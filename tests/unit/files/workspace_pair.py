@@ -22,11 +22,11 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.directories.workspace_comparison import Comparison
-from actors.backends.folder_store.shared import JobDirectories
-from actors.backends.folder_store.workspaces import WorkspaceDirectories
-from actors.backends.job_files import sent_files
+from actors.backends.job_folders import sent_files
+from actors.backends.job_folders.shared import JobDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
+from actors.backends.job_folders.workspace_comparison import Comparison
+from actors.backends.job_folders.workspaces import WorkspaceDirectories
 from actors.core.disk.workspace_paths import PathDeletion
 from actors.core.files.bundle import bundle
 from actors.core.files.kept import workspace_folder

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from actors.backends.directories.work_directories import WorkDirectories
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.listing import FileEntry, digest_of
 from actors.errors import Cancelled, ReadOnly
 from jobd.dev.parent import _remove_leftover

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from actors.backends.job_files.sent_files import Stamp, read_sent
+from actors.backends.job_folders.sent_files import Stamp, read_sent
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ARCHIVE, ENTRIES
 from actors.core.supervisor.launch import InPool, SecretValues, Work

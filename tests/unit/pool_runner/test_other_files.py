@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from actors.backends.job_files.other_files import OtherFiles, Pace
+from actors.backends.job_folders.other_files import OtherFiles, Pace
 
 TEMPORARY = "jobd-container/tmp/a"
 

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.backends.job_files import regular_copies
-from actors.backends.job_files.regular_copies import copy_regularly
+from actors.backends.job_folders import regular_copies
+from actors.backends.job_folders.regular_copies import copy_regularly
 
 
 class Done(Exception):

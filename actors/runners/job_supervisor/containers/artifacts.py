@@ -17,7 +17,7 @@ from itertools import filterfalse
 from pathlib import Path
 from typing import BinaryIO
 
-from actors.backends.job_files.sent_files import Stamp, note_unwritten, read_sent, stamp_of
+from actors.backends.job_folders.sent_files import Stamp, note_unwritten, read_sent, stamp_of
 from actors.core.files.container_files import SYSTEM_FOLDERS, is_from_container
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import REPLACEABLE

@@ -12,7 +12,7 @@ import msgspec
 
 from actors import limits
 from actors.backends.chunk_store import ChunkReader
-from actors.backends.job_files.work_files import write_files
+from actors.backends.job_folders.work_files import write_files
 from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import BUILD_ENTRIES, Check
 from actors.core.supervisor.launch import Build, Container

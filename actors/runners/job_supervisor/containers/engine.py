@@ -14,7 +14,7 @@ from typing import BinaryIO, Final, NamedTuple, Protocol, runtime_checkable
 
 from actors.backends.engines.engine_files import Unlocker
 from actors.backends.engines.owners import AccessChanger
-from actors.backends.job_files.sent_files import Stamp
+from actors.backends.job_folders.sent_files import Stamp
 from actors.backends.spool.endpoint import SEAT_SUFFIX
 from actors.backends.spool.spool import directory_name
 from actors.core.files.patterns import Patterns

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from actors import limits
 from actors.backends.disks.disk import check_room
 from actors.backends.engines.engine_files import unlock
-from actors.backends.job_files.sent_files import (
+from actors.backends.job_folders.sent_files import (
     FOLDER,
     ImageFiles,
     Stamp,
@@ -25,7 +25,7 @@ from actors.backends.job_files.sent_files import (
     read_sent,
     stamp_at,
 )
-from actors.backends.job_files.updater import Updater
+from actors.backends.job_folders.updater import Updater
 from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.work_port import Check, is_bytecode_or_metadata
 from actors.core.files.workspace_update import Downloads

@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-from actors.backends.job_files.work_files import folder_stamps, listed_in
+from actors.backends.job_folders.work_files import folder_stamps, listed_in
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import BUILD_ENTRIES, ENTRIES
 from actors.core.supervisor.launch import Launch

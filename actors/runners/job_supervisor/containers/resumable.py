@@ -13,7 +13,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.backends.job_files.sent_files import FOLDER, SentFiles, commit, read_sent, stamp_at
+from actors.backends.job_folders.sent_files import FOLDER, SentFiles, commit, read_sent, stamp_at
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume

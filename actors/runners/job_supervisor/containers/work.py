@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Iterable
 from typing import Final
 
-from actors.backends.job_files.work_files import entries_of
+from actors.backends.job_folders.work_files import entries_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.launch import Work

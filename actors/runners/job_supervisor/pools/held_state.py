@@ -37,7 +37,7 @@ from actors.backends.disks.disk import (
     sync_path,
 )
 from actors.backends.disks.syncfs import sync_file_system
-from actors.backends.job_files.linked_files import keep_links
+from actors.backends.job_folders.linked_files import keep_links
 from actors.backends.reports.copy_report import delete_report, write_report
 from actors.backends.spool.spool import left_directory
 from actors.core.files.container_files import FROM_CONTAINER

@@ -52,7 +52,7 @@ class End(NamedTuple):
     Even a job that isn't idempotent then gets another attempt.
 
     With `has_folder_terms`, the pool has returned all the other files that it should
-    (`job_files/other_files.py`), or `left_behind` has named the missing ones.
+    (`job_folders/other_files.py`), or `left_behind` has named the missing ones.
     """
 
     reason: ExitReason

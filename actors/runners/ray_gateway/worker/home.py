@@ -15,8 +15,8 @@ import tarfile
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from actors.backends.job_files.other_files import LastCopy, OtherFiles
-from actors.backends.job_files.regular_copies import copy_regularly
+from actors.backends.job_folders.other_files import LastCopy, OtherFiles
+from actors.backends.job_folders.regular_copies import copy_regularly
 from actors.core.files.patterns import Patterns
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
 from actors.folders.removing import remove_tree

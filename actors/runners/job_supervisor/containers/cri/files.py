@@ -20,8 +20,8 @@ from typing import BinaryIO, Final
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.cri.messages import Mount
 from actors.backends.disks.disk import refusing
-from actors.backends.job_files.sent_files import Stamp, stamp_of
-from actors.backends.job_files.work_files import write_files
+from actors.backends.job_folders.sent_files import Stamp, stamp_of
+from actors.backends.job_folders.work_files import write_files
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns

@@ -12,7 +12,7 @@ from typing import BinaryIO, Final, NoReturn
 
 from actors.backends.cri import messages as cri
 from actors.backends.cri.client import CriError
-from actors.backends.job_files.sent_files import Stamp
+from actors.backends.job_folders.sent_files import Stamp
 from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.log_record import STDERR
 from actors.folders.archives import TAR_END

@@ -17,7 +17,7 @@ from docker.api.client import APIClient
 from docker.errors import APIError
 from requests.exceptions import HTTPError
 
-from actors.backends.job_files.sent_files import Stamp
+from actors.backends.job_folders.sent_files import Stamp
 from actors.core.supervisor.launch import Launch
 from actors.core.text.named_paths import named_paths
 from actors.model.notice import Notice

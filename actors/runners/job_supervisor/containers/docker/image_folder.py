@@ -21,7 +21,7 @@ from docker.api.client import APIClient
 from requests.exceptions import HTTPError
 
 from actors.backends.engines.owners import Changes
-from actors.backends.job_files.sent_files import FOLDER, Stamp
+from actors.backends.job_folders.sent_files import FOLDER, Stamp
 from actors.core.files.patterns import names_of
 from actors.core.files.work_port import Check
 from actors.folders.archives import TAR_END

@@ -18,7 +18,7 @@ from docker.api.client import APIClient
 from docker.errors import NotFound
 from requests.exceptions import HTTPError
 
-from actors.backends.job_files.sent_files import Stamp
+from actors.backends.job_folders.sent_files import Stamp
 from actors.core.files.nesting import folders_of
 from actors.core.files.patterns import names_of
 from actors.folders.archives import TAR_END

@@ -34,8 +34,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors import limits
-from actors.backends.job_files.other_files import LastCopy, Pace
-from actors.backends.job_files.work_files import entries_of
+from actors.backends.job_folders.other_files import LastCopy, Pace
+from actors.backends.job_folders.work_files import entries_of
 from actors.core.files.listing import FileEntry
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.core.supervisor.supervisor_protocol import NOT_STARTED

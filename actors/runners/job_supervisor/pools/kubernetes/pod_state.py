@@ -12,9 +12,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from actors.backends.job_files.other_files import LastCopy, OtherFiles, Pace
-from actors.backends.job_files.regular_copies import copy_regularly
-from actors.backends.job_files.work_files import listed_in
+from actors.backends.job_folders.other_files import LastCopy, OtherFiles, Pace
+from actors.backends.job_folders.regular_copies import copy_regularly
+from actors.backends.job_folders.work_files import listed_in
 from actors.core.files.container_files import system_folder_of
 from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import ENTRIES

@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, Final
 
-from actors.backends.job_files.other_files import Pace
+from actors.backends.job_folders.other_files import Pace
 from actors.core.supervisor.supervisor_protocol import Configure
 from actors.runners.job_supervisor.complaints import complain
 from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError

@@ -16,7 +16,7 @@ from typing import BinaryIO, Final, NamedTuple
 
 from msgspec.structs import replace
 
-from actors.backends.job_files.work_files import archive_of
+from actors.backends.job_folders.work_files import archive_of
 from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.listing import FileEntry
 from actors.core.files.nesting import is_inside

@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.backends.chunk_store import ChunkReader
-from actors.backends.job_files.work_files import archive_of, entries_of
+from actors.backends.job_folders.work_files import archive_of, entries_of
 from actors.backends.spool.spool import attempt_of
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, read_listing

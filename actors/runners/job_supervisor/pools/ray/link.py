@@ -18,7 +18,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
-from actors.backends.job_files.other_files import lack
+from actors.backends.job_folders.other_files import lack
 from actors.backends.spool.spool import PASSABLE
 from actors.core.files.work_port import ARCHIVE, LEFT_FOLDER
 from actors.core.supervisor.launch import InPool

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from actors.backends.chunk_store import ChunkReader
-from actors.backends.job_files.sent_files import SentFiles, read_sent, stamp_of
+from actors.backends.job_folders.sent_files import SentFiles, read_sent, stamp_of
 from actors.core.files.listing import FileEntry, Read
 from actors.folders.archives import TAR_END, tar_header, tar_padding
 from actors.folders.state_archive import WORK, StateFile, state_pieces

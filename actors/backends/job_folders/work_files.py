@@ -13,7 +13,7 @@ import msgspec
 from actors import limits
 from actors.backends.chunk_store import ChunkReader
 from actors.backends.disks.disk import check_room
-from actors.backends.job_files.sent_files import read_sent
+from actors.backends.job_folders.sent_files import read_sent
 from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.work_port import ENTRIES, Check

@@ -1,7 +1,7 @@
 """Decide whether a new file replaces one in a lasting folder, and make room for it.
 
 That folder is a workspace, or the folder of a resumable job. The rules are the same for the files
-that you send (`directories/folder_update.py`) and for those of an image (`image_files.py`):
+that you send (`folder_update.py`) and for those of an image (`image_files.py`):
 
 - Each path is compared with the version that the folder last received from the same origin.
 - Your edit wins, and the job's version is set aside.
@@ -18,7 +18,7 @@ import tempfile
 from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
-from actors.backends.job_files.sent_files import FOLDER, Stamp, remove_entry, stamp_at
+from actors.backends.job_folders.sent_files import FOLDER, Stamp, remove_entry, stamp_at
 from actors.core.files.nesting import folders_of
 from actors.core.files.work_port import Check
 from actors.core.files.workspace_conflicts import unknown_origin

@@ -23,7 +23,7 @@ import msgspec
 
 from actors.backends.disks.disk import check_room
 from actors.backends.disks.syncfs import sync_file_system
-from actors.backends.job_files.sent_files import FOLDER, SentFiles, read_sent, stamp_at
+from actors.backends.job_folders.sent_files import FOLDER, SentFiles, read_sent, stamp_at
 from actors.core.files.listing import FileEntry, digest_of
 from actors.core.files.work_port import FILES, Check
 from actors.folders.unpacking import Supply

@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Final
 
 from actors import limits
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.engines.engine_files import Connect, unlock
-from actors.backends.job_files.secret_files import delete_secret_files
-from actors.backends.job_files.sent_files import SENT
+from actors.backends.job_folders.secret_files import delete_secret_files
+from actors.backends.job_folders.sent_files import SENT
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.backends.spool.spool import attempt_of, directory_name
 from actors.core.files.kept import FolderSize, KeptFolder, is_job_folder, is_workspace
 from actors.core.files.work_port import (

@@ -13,14 +13,14 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disks.disk import link_or_copy, refusing
 from actors.backends.engines.engine_files import Connect, has_private_files, through
 from actors.backends.engines.owners import open_to_node
-from actors.backends.job_files.secret_files import delete_secret_files, secret_paths
-from actors.backends.job_files.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
-from actors.backends.job_files.work_files import write_files
-from actors.backends.moving.departure import Departure, Snapshot, stamps_of
+from actors.backends.job_folders.departure import Departure, Snapshot, stamps_of
+from actors.backends.job_folders.secret_files import delete_secret_files, secret_paths
+from actors.backends.job_folders.sent_files import SENT, SentFiles, Stamp, read_sent, stamp_of
+from actors.backends.job_folders.work_directories import WorkDirectories
+from actors.backends.job_folders.work_files import write_files
 from actors.backends.reports.cache_report import read_cache_report
 from actors.backends.reports.copy_report import read_report
 from actors.core.files.kept import Selection, WrittenFile, is_job_folder

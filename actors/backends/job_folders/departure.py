@@ -13,10 +13,10 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.engines.engine_files import Connect, unlock
-from actors.backends.job_files.secret_files import secret_paths
-from actors.backends.job_files.sent_files import SENT, read_sent, stamp_of
+from actors.backends.job_folders.secret_files import secret_paths
+from actors.backends.job_folders.sent_files import SENT, read_sent, stamp_of
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.kept import Selection, is_workspace
 from actors.core.files.listing import FileEntry, check_size
 from actors.core.files.patterns import Patterns

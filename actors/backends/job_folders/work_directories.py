@@ -9,7 +9,7 @@
             abandoned-*/     a state that a move has set aside (see `core/job/files/moves.py`)
             stray-*/         files that other jobs wrote to its path while it was renamed
             sent, secrets/, *-until-*    as below
-        workspace-<id>/      a job folder that no cleaner lists (`folder_store/workspaces.py`)
+        workspace-<id>/      a job folder that no cleaner lists (`workspaces.py`)
             digests          of its artifacts, so that unchanged files aren't read again
             generation       tells it from an outdated copy
         <job>.<task>.<n>/    the folder of one attempt
@@ -26,8 +26,8 @@
             mounted/         for containerd: the container's files, if they are kept
             in-engine        for Docker and Podman: says that the engine keeps the work volume
             in-container     says that it keeps the whole container, because a copy has failed
-            *-until-*        the deadline of a kept folder (`folder_store/kept.py`)
-        *.finished/          either kind, of a project at rest (`folder_store/paths.py`)
+            *-until-*        the deadline of a kept folder (`kept.py`)
+        *.finished/          either kind, of a project at rest (`paths.py`)
         .arriving/           job folders that are being fetched from other nodes
         .trash/              directories that are being deleted
     <data>/checkpoints/<job>/<task>/     a job folder's checkpoint in the layout of 0.4.0
@@ -51,13 +51,13 @@ from typing import Final
 import msgspec
 
 from actors.backends.disks.disk import NO_ROOM, refusing, sync_path
-from actors.backends.job_files.secret_files import (
+from actors.backends.job_folders.secret_files import (
     delete_secret_files,
     write_mounted_secrets,
     write_secret_files,
 )
-from actors.backends.job_files.sent_files import note_sent
-from actors.backends.job_files.work_files import file_clock_ns, write_files
+from actors.backends.job_folders.sent_files import note_sent
+from actors.backends.job_folders.work_files import file_clock_ns, write_files
 from actors.backends.machine.boot import boot_id
 from actors.backends.spool.spool import PASSABLE, attempt_of, directory_name
 from actors.core.files.kept import (

@@ -16,14 +16,13 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.directories.folder_update import FolderUpdate
-from actors.backends.directories.work_directories import WorkDirectories, hand_over
 from actors.backends.disks.disk import refusing
 from actors.backends.engines.engine_files import Connect, unlock
-from actors.backends.folder_store.container_runs import before_command, before_container
-from actors.backends.job_files.linked_files import Layout, Layouts, mark_linked, unlink_sent
-from actors.backends.job_files.secret_files import delete_secret_files, write_secret_files
-from actors.backends.job_files.sent_files import (
+from actors.backends.job_folders.container_runs import before_command, before_container
+from actors.backends.job_folders.folder_update import FolderUpdate
+from actors.backends.job_folders.linked_files import Layout, Layouts, mark_linked, unlink_sent
+from actors.backends.job_folders.secret_files import delete_secret_files, write_secret_files
+from actors.backends.job_folders.sent_files import (
     FOLDER,
     SENT,
     SentFiles,
@@ -33,7 +32,8 @@ from actors.backends.job_files.sent_files import (
     stamp_at,
     stamp_of,
 )
-from actors.backends.job_files.work_files import file_clock_ns, write_files
+from actors.backends.job_folders.work_directories import WorkDirectories, hand_over
+from actors.backends.job_folders.work_files import file_clock_ns, write_files
 from actors.backends.spool.spool import PASSABLE
 from actors.core.files.listing import Read
 from actors.core.files.nesting import folders_of, is_inside

@@ -1,4 +1,4 @@
-"""Bring a job's sent files into its lasting folder, by the rules of `job_files/updater.py`.
+"""Bring a job's sent files into its lasting folder, by the rules of `updater.py`.
 
 The stamps of the arriving files are recorded before any file moves, so an update can be repeated
 after a crash, even by another job. Only the paths that have ever been sent are looked at, however
@@ -18,8 +18,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from actors import limits
-from actors.backends.directories.workspace_comparison import Comparison, stamp_text
-from actors.backends.job_files.sent_files import (
+from actors.backends.job_folders.sent_files import (
     FOLDER,
     ImageFiles,
     SentFiles,
@@ -31,8 +30,9 @@ from actors.backends.job_files.sent_files import (
     stamp_of,
     stamps_in,
 )
-from actors.backends.job_files.updater import Updater
-from actors.backends.job_files.work_files import file_clock_ns
+from actors.backends.job_folders.updater import Updater
+from actors.backends.job_folders.work_files import file_clock_ns
+from actors.backends.job_folders.workspace_comparison import Comparison, stamp_text
 from actors.core.files.listing import FileEntry
 from actors.core.files.nesting import is_inside
 from actors.core.files.sending import Sending

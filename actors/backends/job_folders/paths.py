@@ -16,9 +16,9 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Final
 
-from actors.backends.directories.work_directories import WorkDirectories
 from actors.backends.disks.disk import link_or_copy, refusing, sync_path
-from actors.backends.job_files.sent_files import SENT
+from actors.backends.job_folders.sent_files import SENT
+from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.backends.spool.spool import attempt_of
 from actors.core.files.work_port import FILES, FINISHED, Check
 from actors.folders.packing import is_folder, walk

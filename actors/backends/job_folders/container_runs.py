@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from actors.backends.engines.engine_files import Connect, through
 from actors.backends.engines.owners import open_to_node, take_back
-from actors.backends.job_files.sent_files import SentFiles
+from actors.backends.job_folders.sent_files import SentFiles
 from actors.core.files.nesting import folders_of
 from actors.core.files.work_port import Check
 from actors.core.files.workspace_update import LocalChanges

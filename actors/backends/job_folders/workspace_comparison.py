@@ -8,7 +8,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from actors.backends.job_files.sent_files import Stamp, read_sent, stamp_at
+from actors.backends.job_folders.sent_files import Stamp, read_sent, stamp_at
 from actors.core.disk.workspace_paths import last_deletion_ms
 from actors.core.files.listing import check_path
 from actors.core.files.work_port import DIGESTS, FILES, Check

@@ -12,7 +12,7 @@ from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple, Protocol
 
 from actors import limits
-from actors.backends.job_files.regular_copies import RunningState, copy_regularly
+from actors.backends.job_folders.regular_copies import RunningState, copy_regularly
 from actors.core.files.caches import Caches, largest_caches
 from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.nesting import is_inside

@@ -18,11 +18,11 @@ from typing import Final
 import msgspec
 
 from actors import limits
-from actors.backends.directories.work_directories import WorkDirectories, hand_over
 from actors.backends.disks.disk import check_room, refusing, sync_path
 from actors.backends.disks.syncfs import sync_file_system
-from actors.backends.job_files.sent_files import SENT, read_sent
-from actors.backends.moving.departure import parts_of
+from actors.backends.job_folders.departure import parts_of
+from actors.backends.job_folders.sent_files import SENT, read_sent
+from actors.backends.job_folders.work_directories import WorkDirectories, hand_over
 from actors.core.files.bundle import Chunk
 from actors.core.files.kept import is_workspace
 from actors.core.files.listing import FileEntry, Read

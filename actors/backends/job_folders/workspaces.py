@@ -12,13 +12,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from actors.backends.directories.work_directories import WorkDirectories
-from actors.backends.directories.workspace_comparison import Comparison
 from actors.backends.disk_users.directories import size_of
 from actors.backends.disks.disk import refusing, sync_path
 from actors.backends.engines.engine_files import Connect, unlock
-from actors.backends.folder_store.inner_paths import delete_inside, size_inside, survey
-from actors.backends.job_files.sent_files import ImageFiles, commit, last_update, read_sent
+from actors.backends.job_folders.inner_paths import delete_inside, size_inside, survey
+from actors.backends.job_folders.sent_files import ImageFiles, commit, last_update, read_sent
+from actors.backends.job_folders.work_directories import WorkDirectories
+from actors.backends.job_folders.workspace_comparison import Comparison
 from actors.core.disk.workspace_paths import PathDeletion, PathSize, WorkspaceUsage, with_deletion
 from actors.core.files.kept import workspace_folder
 from actors.core.files.nesting import folders_of, is_inside

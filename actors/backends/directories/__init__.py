@@ -1,1 +1,0 @@
-"""Create the directories in which attempts work, their workspaces and their datasets."""

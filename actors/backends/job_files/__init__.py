@@ -1,1 +1,0 @@
-"""Handle the files in a job's folder: sent files, secrets, volumes and saved state."""

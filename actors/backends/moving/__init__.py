@@ -1,1 +1,0 @@
-"""Read a job folder for a move to another node, and write it there."""
