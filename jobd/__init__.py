@@ -1,5 +1,9 @@
 """JobD's node process, API, command line and client library, built on the `actors` package.
 
+    on a node      node, and what starts one: service, upgrade and dev
+    on a laptop    cli, repl, functions, django and testing, over client, files and transport
+    on both        api, discovery, release, system, tls, tunnel and ui
+
 This module is also the public API for running Python functions as jobs (`docs/guides/python.md`):
 
     import jobd

@@ -24,10 +24,10 @@ from actors.errors import (
     StorageFailed,
     Unauthenticated,
 )
-from jobd import config as configuration
 from jobd.cli.base.stdio import exit_code_of, streams
 from jobd.cli.long_help import LongHelp
-from jobd.keys_command import keys
+from jobd.node import config as configuration
+from jobd.node.keys_command import keys
 from jobd.service import commands as service
 from jobd.system.loading import permanent_imports
 from jobd.system.platforms import require_linux
@@ -164,8 +164,8 @@ def start(
     Running jobs keep running when the node stops, unless you pass --stop-jobs.
     """
     require_linux("jobd start")
+    from jobd.node.upgrade.overlay import read_overlay
     from jobd.upgrade.launch import take_launch
-    from jobd.upgrade.overlay import read_overlay
 
     launch = take_launch()
     overlay = read_overlay(launch.overlay if launch else None)

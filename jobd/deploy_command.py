@@ -2,7 +2,8 @@
 
 python -m jobd.deploy_command [--pool=NAME] MODULE[:NAME] [--prune] [--now] [--advice TEXT]
 
-TEXT is printed if an import fails.
+TEXT is printed if an import fails. The project may have another release of JobD than jobctl, so
+this module keeps its name.
 """
 
 from __future__ import annotations

@@ -66,7 +66,7 @@ class Source:
 
     @cached_property
     def module(self) -> str:
-        """The dotted name: `jobd/config.py` is `jobd.config`, and a package is its folder."""
+        """The dotted name: `jobd/notices.py` is `jobd.notices`, and a package is its folder."""
         parts = self.path.with_suffix("").parts
         return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 

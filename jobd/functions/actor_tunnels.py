@@ -12,10 +12,10 @@ from jobd.client import Client
 from jobd.client.endpoints import Ops
 from jobd.client.failover import Nodes
 from jobd.client.tunnels import open_tunnel
-from jobd.config_sections.cluster import from_this_machine
 from jobd.discovery.choice import GIVEN, Found, Given, discover
 from jobd.discovery.places import host_of
 from jobd.discovery.this_machine import is_loopback
+from jobd.system.bound_address import from_this_machine
 from jobd.transport.keys import place_of
 from jobd.transport.own_threads import requests
 from jobd.tunnel.ends import End

@@ -1,1 +1,1 @@
-"""The node process: startup, wiring of actors to backends, and shutdown."""
+"""All that only a node runs: its configuration, listeners, startup, wiring and shutdown."""

@@ -35,10 +35,9 @@ from actors.errors import (
 )
 from actors.garbage import collect_daily, collect_frozen, return_free_pages, share_arenas
 from actors.runtime.hosts.clock import SystemClock
-from jobd.config import Config
-from jobd.config_sections.cluster import from_this_machine
 from jobd.discovery import is_alive, noted_places
 from jobd.node.admin_token import adopt_token, ensure_token
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.data.invite_note import Contacts, take_contacts
 from jobd.node.listeners import (
@@ -52,6 +51,8 @@ from jobd.node.listeners import (
 from jobd.node.open_files import allow_more
 from jobd.node.serving.cluster_port import FLAG, endpoint
 from jobd.node.telemetry.own_log import keeping_own_log
+from jobd.node.upgrade.machine import LocalMachine
+from jobd.node.upgrade.takeover import check_formats, check_previous
 from jobd.node.welcome import welcome
 from jobd.node.winding_down import wind_down
 from jobd.node.wiring.entrance import Entrance, is_empty
@@ -61,10 +62,9 @@ from jobd.node.wiring.port_keys import open_keys
 from jobd.node.wiring.snapshots import install_arrived
 from jobd.node.wiring.upgrades import FORMATS, check_next_start
 from jobd.system.atomic_file import write_atomically
+from jobd.system.bound_address import from_this_machine
 from jobd.system.socket_activation import take_activated_socket
 from jobd.upgrade.launch import Launch
-from jobd.upgrade.machine import LocalMachine
-from jobd.upgrade.takeover import check_formats, check_previous
 
 _log: Final = logging.getLogger(__name__)
 # What the other threads do is short: let them have the interpreter soon (an fsync that is done

@@ -16,16 +16,16 @@ from actors.errors import (
     Unavailable,
 )
 from actors.runtime.link.link import Link
-from jobd.config import Config
-from jobd.config_sections.cluster import from_this_machine
-from jobd.http.app import build_app, build_metrics_app, serve, serve_tls
-from jobd.http.refusals import RefusalMetrics
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
+from jobd.node.http.app import build_app, build_metrics_app, serve, serve_tls
+from jobd.node.http.refusals import RefusalMetrics
 from jobd.node.serving.another_address import with_remedy
 from jobd.node.serving.cluster_port import FLAG, open_cluster_port
 from jobd.node.wiring.links import NODE_TYPES
 from jobd.node.wiring.local_port import LocalPort
 from jobd.node.wiring.node import Node
+from jobd.system.bound_address import from_this_machine
 from jobd.tls import FIXED_NAME
 
 _log: Final = logging.getLogger(__name__)

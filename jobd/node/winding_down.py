@@ -13,8 +13,8 @@ from actors.errors import (
 from actors.model import keys
 from actors.model.keys import attempt_parts
 from jobd.node.machine_shutdown import stop_jobs_at_shutdown
+from jobd.node.upgrade.machine import LocalMachine
 from jobd.node.wiring.node import Node
-from jobd.upgrade.machine import LocalMachine
 
 _log: Final = logging.getLogger(__name__)
 _STOP_JOBS_S: Final = 30.0

@@ -10,8 +10,8 @@ from typing import Final
 
 from actors import limits
 from actors.errors import ConfigError
-from jobd.config import Config
-from jobd.doctor.network import listen_failure
+from jobd.node.config import Config
+from jobd.node.doctor.network import listen_failure
 from jobd.service.account import as_owner_of
 from jobd.service.layout import SOCKET_UNIT, UNIT, Layout
 from jobd.service.managed_file import ManagedFile

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.errors import ConfigError
-from jobd.doctor.apparmor import PROFILE, profile_files, profile_path, restricts_namespaces
+from jobd.node.doctor.apparmor import PROFILE, profile_files, profile_path, restricts_namespaces
 from jobd.service.account import administer
 from jobd.service.managed_file import ManagedFile, is_edited, remove_file
 

@@ -40,7 +40,7 @@ def doctor(config_file: Path | None, data: str | None, recording: Path | None) -
     """
     require_linux("jobd doctor")
     from jobd.cli.base.findings import exit_code_of_findings, print_findings
-    from jobd.doctor.gpu_recording import SECONDS, save_recording
+    from jobd.node.doctor.gpu_recording import SECONDS, save_recording
     from jobd.service.diagnosis import chosen_config, diagnose
 
     if recording is not None:

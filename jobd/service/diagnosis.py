@@ -10,14 +10,14 @@ from pathlib import Path
 import msgspec
 
 from actors.errors import Forbidden, JobdError
-from jobd import config as configuration
 from jobd.api.views.diagnosis_views import Diagnosis, Finding
 from jobd.client.endpoints import Ops
 from jobd.client.operation import body_of
-from jobd.config import Config
 from jobd.discovery import is_starting_or_running
-from jobd.doctor.examination import examine
-from jobd.doctor.subject import Subject, problem, warning
+from jobd.node import config as configuration
+from jobd.node.config import Config
+from jobd.node.doctor.examination import examine
+from jobd.node.doctor.subject import Subject, problem, warning
 from jobd.service.account import as_owner_of
 from jobd.service.layout import SYSTEM, own_layout
 from jobd.service.local_node import running_node

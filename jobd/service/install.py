@@ -20,8 +20,8 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.findings import print_findings
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_alive
-from jobd.doctor.apparmor import OLD_PROFILE
 from jobd.node.data.invite_note import leave_contacts
+from jobd.node.doctor.apparmor import OLD_PROFILE
 from jobd.node.telemetry.own_log import read_own_log
 from jobd.release.line import JOIN_NOTES, LOGIN_NOTES
 from jobd.service.account import ENGINE_GROUP, as_owner_of

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from actors.errors import ConfigError
-from jobd import config as configuration
-from jobd.config import Config, NodeSection
 from jobd.discovery import SYSTEM_DATA
+from jobd.node import config as configuration
+from jobd.node.config import Config, NodeSection
 from jobd.system.user_folders import SYSTEM_HOME, config_folder, state_folder
 
 UNIT: Final = "jobd.service"

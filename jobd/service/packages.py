@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from jobd.doctor.compilers import missing_tools
+from jobd.node.doctor.compilers import missing_tools
 
 PACKAGES: Final = {  # by their programs
     "bwrap": ("bubblewrap", "which isolates jobs"),

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from actors.core.supervisor.machine_variables import machine_variables
-from jobd import config as configuration
-from jobd.config import Config, NodeSection
-from jobd.doctor.network import listen_failure
+from jobd.node import config as configuration
+from jobd.node.config import Config, NodeSection
+from jobd.node.doctor.network import listen_failure
 from jobd.release.installed import lasting_program
 from jobd.service.account import service_groups
 from jobd.service.acme import check_port_80, socket_file

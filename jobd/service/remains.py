@@ -11,7 +11,7 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.release.installed import own_installation
 from jobd.release.installer.installation import COMMANDS, SYSTEM, saved_command, user_installation
 from jobd.service.account import system_user

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from actors.model.codec import SCHEMA
 from jobd import __version__
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.release.installed import lasting_program, own_release, release_in
 from jobd.service.account import as_owner_of
 from jobd.upgrade.launcher import own_installation

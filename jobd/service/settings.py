@@ -13,8 +13,8 @@ import yaml
 
 from actors.errors import ConfigError, InvalidInput
 from jobd.cli.base.output import is_attended
-from jobd.config import Config
 from jobd.discovery import is_loopback
+from jobd.node.config import Config
 from jobd.service.layout import Layout
 from jobd.service.managed_file import ManagedFile
 from jobd.tls.acme import LETS_ENCRYPT

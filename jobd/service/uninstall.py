@@ -14,7 +14,7 @@ from actors.errors import ConfigError, JobdError
 from jobd.cli.base.failure import Failure
 from jobd.client.endpoints import Ops
 from jobd.discovery import is_alive
-from jobd.doctor.apparmor import OLD_PROFILE, PROFILE
+from jobd.node.doctor.apparmor import OLD_PROFILE, PROFILE
 from jobd.service.account import as_owner_of
 from jobd.service.acme import switch_port_80
 from jobd.service.apparmor import remove_profile

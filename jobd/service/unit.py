@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.limits import SHUTDOWN_GRACE_S
-from jobd.doctor.apparmor import UNIT_SETTING
+from jobd.node.doctor.apparmor import UNIT_SETTING
 from jobd.system.user_folders import SYSTEM_USER
 
 # Before `DelegateSubgroup`, systemd can't restart a service that has divided its cgroup among jobs.

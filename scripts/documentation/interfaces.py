@@ -14,8 +14,8 @@ from jobd.api.routing.query import ReadQuery
 from jobd.api.routing.route import Route
 from jobd.cli.__main__ import cli
 from jobd.cli.base import failure
-from jobd.http.app import route_table
-from jobd.http.openapi import openapi
+from jobd.node.http.app import route_table
+from jobd.node.http.openapi import openapi
 
 HTTP = """# HTTP API
 

@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from jobd.dev.free_port import free_port
-from jobd.kafka.brokers import chosen
+from jobd.node.kafka.brokers import chosen
 from tests.cluster.cluster import TIMEOUT_S, Cluster
 from tests.integration.kafka.environments import python_clients
 from tests.integration.kafka.running import PATIENCE_S, Program

@@ -138,7 +138,7 @@ def test_a_package_with_lazy_names_has_all_that_it_exports(name: str) -> None:
 def test_the_history_process_loads_no_more_than_it_needs() -> None:
     code = "import jobd.node.wiring.history, sys; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert not {"actors.core.spec", "jobd.config"} & set(done.stdout.split())
+    assert not {"actors.core.spec", "jobd.node.config"} & set(done.stdout.split())
     modules = {name.partition(".")[0] for name in done.stdout.split()}
     assert {"duckdb", "zmq", "pykka"} <= modules
     heavy = {"aiohttp", "cryptography", "docker", "numpy", "pandas", "prometheus_client", "yaml"}
@@ -148,4 +148,4 @@ def test_the_history_process_loads_no_more_than_it_needs() -> None:
 def test_a_node_starts_without_the_code_that_it_seldom_needs() -> None:
     modules = loaded_by("import jobd.__main__, jobd.node.boot")
     assert "jobd.node.wiring.diagnostics" in modules
-    assert not modules & {"difflib", "jobd.doctor.examination", "jobd.release.installer.uv"}
+    assert not modules & {"difflib", "jobd.node.doctor.examination", "jobd.release.installer.uv"}

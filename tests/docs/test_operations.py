@@ -12,7 +12,7 @@ import msgspec
 import pytest
 
 from jobd import __main__ as command
-from jobd.config import Config, load
+from jobd.node.config import Config, load
 from jobd.service.layout import SYSTEM
 from jobd.service.unit import unit_text
 from tests.docs.pages import ROOT, table

@@ -21,7 +21,7 @@ from actors.model import keys
 from actors.runtime import Context, Effects
 from actors.store.event_bus import EventBus
 from jobd.api.gateway import RequestKey
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring.node import Node
 

@@ -9,7 +9,7 @@ from jobd.api.access.tokens import TokenBody
 from jobd.api.jobs.job_filter import JobList
 from jobd.api.routing.query import parse_query
 from jobd.api.routing.route import decode_body
-from jobd.config import load
+from jobd.node.config import load
 
 
 @pytest.mark.parametrize(

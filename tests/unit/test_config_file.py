@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from jobd.config import load
+from jobd.node.config import load
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
@@ -25,6 +25,6 @@ def test_labels_stay_as_they_are_written(tmp_path, encoding):
 def test_the_locale_does_not_matter(tmp_path):
     file = tmp_path / "jobd.yaml"
     file.write_text("# Büro\n", "utf-8")
-    code = "import jobd.config as c, pathlib, sys; c.load(pathlib.Path(sys.argv[1]), {}, {})"
+    code = "import jobd.node.config as c, pathlib, sys; c.load(pathlib.Path(sys.argv[1]), {}, {})"
     env = os.environ | {"LC_ALL": "C", "PYTHONUTF8": "0"}
     subprocess.run([sys.executable, "-c", code, file], env=env, check=True)

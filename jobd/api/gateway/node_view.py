@@ -19,7 +19,7 @@ from actors.model.session import Session
 from jobd import __version__
 from jobd.api.base.stamp import stamp, stamp_or_none
 from jobd.api.views.node_views import Condition, DrainMode, DrainView, LastChange, NodeView
-from jobd.config_sections.cluster import is_wildcard
+from jobd.system.bound_address import is_wildcard
 
 Role = Literal["voter", "worker"]
 

@@ -1,6 +1,6 @@
 """Record a node's settings for its successor, and hand them over at a restore.
 
-`jobd/config_sections/portable.py` says which settings these are.
+`jobd/node/config/portable.py` says which settings these are.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ import msgspec
 from actors import limits
 from actors.model.ids import NAME_RE
 from actors.model.node import NodeRecord, NodeSettings
-from jobd.config import Config
-from jobd.config_sections.portable import INHERITED, NAMED, PORTABLE
+from jobd.node.config import Config
+from jobd.node.config.portable import INHERITED, NAMED, PORTABLE
 from jobd.system.atomic_file import write_atomically
 
 _IN_THE_RECORD: Final = ("node.name", "node.labels")

@@ -39,7 +39,7 @@ from actors.history.store import MESSAGES, NODE, READER, SOCKET, WRITER
 from actors.runtime import LoopHost
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 
 _log: Final = logging.getLogger(__name__)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from actors.errors import DataDirectory
-from jobd.http.app import serve_challenges
+from jobd.node.http.app import serve_challenges
 from jobd.tls.acme import ACME_FAILED
 from jobd.tls.acme.folder import AcmeFolder
 from jobd.tls.acme.ordering import place_order

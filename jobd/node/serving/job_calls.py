@@ -42,7 +42,7 @@ from jobd.api.base.audit import Origin
 from jobd.api.base.message import ApiReply, ApiRequest
 from jobd.api.base.problem import ProblemDetails
 from jobd.api.routing.principal import LOCAL, LOCAL_JOB, Principal
-from jobd.http.rates import Rates
+from jobd.node.http.rates import Rates
 from jobd.node.serving.door import RequestOf
 
 _AGAIN_S: Final = 1.0

@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 from actors.errors import ConfigError, Unavailable
 from jobd.api.gateway.gateway import Gateway
 from jobd.api.routing.call import Clock
-from jobd.config import Config
-from jobd.kafka.listener import KafkaListener
-from jobd.kafka.session import Service
+from jobd.node.config import Config
+from jobd.node.kafka.listener import KafkaListener
+from jobd.node.kafka.session import Service
 
 _log: Final = logging.getLogger(__name__)
 

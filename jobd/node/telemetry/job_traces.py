@@ -14,7 +14,7 @@ from actors.model.event import Event
 from actors.model.job import TERMINAL, Job, Progress, Summary
 from actors.model.trace import SpanContext
 from actors.runtime.messages.trace import CURRENT
-from jobd.span import Span
+from jobd.node.span import Span
 
 _log: Final = logging.getLogger("jobd.events")
 _NS: Final = 1_000_000  # of a millisecond

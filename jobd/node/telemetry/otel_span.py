@@ -13,7 +13,7 @@ from opentelemetry.trace import SpanContext, SpanKind, TraceFlags, TraceState
 from opentelemetry.trace.status import Status, StatusCode
 
 from jobd import __version__
-from jobd.span import Span
+from jobd.node.span import Span
 
 _KINDS: Final = {"server": SpanKind.SERVER, "internal": SpanKind.INTERNAL}
 

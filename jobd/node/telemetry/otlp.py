@@ -20,7 +20,7 @@ from prometheus_client.registry import Collector
 from actors import limits
 from actors.errors import ConfigError
 from actors.model.extras import OTEL
-from jobd.span import Span
+from jobd.node.span import Span
 
 if TYPE_CHECKING:
     from opentelemetry.sdk.trace import ReadableSpan

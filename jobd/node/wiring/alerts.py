@@ -25,7 +25,7 @@ from jobd.api.gateway.gateway import Gateway
 from jobd.api.history.past_jobs import view_of
 from jobd.api.jobs.log_search import LineFilter, last_lines
 from jobd.api.view_builders.jobs import node_of_attempt, progress_of
-from jobd.config import Config
+from jobd.node.config import Config
 
 _log: Final = logging.getLogger(__name__)
 _LOG_S: Final = 5.0

@@ -7,8 +7,8 @@ from actors.backends.machine import machine_size
 from actors.core.placement import NodeCapacity
 from actors.core.supervisor.container_rules import IMAGE_BUILDS
 from actors.core.supervisor.isolation import first_executors
-from jobd.config import Config
-from jobd.doctor.isolation import isolation_obstacle
+from jobd.node.config import Config
+from jobd.node.doctor.isolation import isolation_obstacle
 
 
 def own_capacity(node: str, name: str, config: Config) -> NodeCapacity:

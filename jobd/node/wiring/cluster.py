@@ -28,7 +28,7 @@ from actors.store.incoming import FetchSnapshot, Incoming
 from actors.store.log_writer import LogWriter
 from actors.store.replica import ConsensusReplica
 from actors.store.snapshots import Snapshots
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.disk import Disk

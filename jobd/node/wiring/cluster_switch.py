@@ -26,7 +26,7 @@ from actors.model.codec import SCHEMA
 from actors.model.keys import attempt_parts
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.transport.keys import Keys
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.serving.cluster_port import endpoint
 from jobd.node.wiring.entrance import Entrance

@@ -14,10 +14,10 @@ from actors.model import keys
 from actors.model.epoch import Epoch
 from actors.model.node import NodeRecord, NodeSettings
 from jobd import __version__
-from jobd.config import Config
 from jobd.node.backup.inheritance import settings_of
+from jobd.node.config import Config
+from jobd.node.upgrade.machine import LocalMachine
 from jobd.node.wiring.invited import is_out_of_reach
-from jobd.upgrade.machine import LocalMachine
 
 
 @dataclass(frozen=True, kw_only=True)

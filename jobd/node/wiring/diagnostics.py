@@ -16,8 +16,8 @@ from jobd.api.gateway.own_node import NodeDisk
 from jobd.api.views.cluster_views import ClusterView
 from jobd.api.views.diagnosis_views import Diagnosis, NodeLogLine
 from jobd.api.views.node_views import NodeView
-from jobd.config import Config
-from jobd.doctor.subject import Running, Subject
+from jobd.node.config import Config
+from jobd.node.doctor.subject import Running, Subject
 from jobd.node.telemetry.own_log import read_own_log
 from jobd.node.wiring.actors import PinnedActors
 
@@ -66,6 +66,6 @@ class NodeDiagnostics:
 
 
 def _examine(subject: Subject) -> Diagnosis:
-    from jobd.doctor.examination import examine  # most nodes never need the checks in memory
+    from jobd.node.doctor.examination import examine  # most nodes never need the checks in memory
 
     return examine(subject)

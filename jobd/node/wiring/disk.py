@@ -9,7 +9,7 @@ from actors.backends.replica.event_segments import EventSegments
 from actors.backends.replica.segment_log import SegmentLog
 from actors.core.disk.ports import StateStore
 from actors.core.store.level import check_level
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.storage import Recovered, recover
 from jobd.node.wiring.stores import open_events, open_store

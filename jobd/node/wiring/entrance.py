@@ -47,8 +47,8 @@ from actors.runtime.transport.curve import Curve
 from actors.runtime.transport.keys import Keys
 from actors.runtime.transport.monitor import UNKNOWN_KEY
 from actors.store.incoming import FetchSnapshot, Incoming
-from jobd.config import Config
 from jobd.discovery.this_machine import is_loopback
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.invited import is_out_of_reach, why_give_up
 from jobd.node.wiring.link_trouble import LinkTrouble

@@ -49,8 +49,8 @@ from actors.model.spec import PROCESS_TYPES, pool_executor
 from actors.runners.job_supervisor.client import SupervisorClient
 from actors.runners.job_supervisor.seats import Seats
 from actors.runtime import LoopHost
-from jobd.config import ExecutionSection, NodeSection
 from jobd.dev.free_port import free_port
+from jobd.node.config import ExecutionSection, NodeSection
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.entries import DATA_ENTRIES
 from jobd.node.open_files import GIVEN

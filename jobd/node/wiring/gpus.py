@@ -20,7 +20,7 @@ from actors.execution.supervisor_link import SupervisorLink
 from actors.model import keys
 from actors.model.gpu import GpuWorker
 from actors.runtime import LoopHost
-from jobd.config import GpuSection
+from jobd.node.config import GpuSection
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.local_stops import has_ended_unrecorded, local_stops
 

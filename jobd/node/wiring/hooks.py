@@ -21,7 +21,7 @@ from actors.core.store.state import State
 from actors.errors import JobdError
 from actors.runtime import LoopHost
 from jobd import __version__
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.alerts import AlertSender
 

@@ -27,7 +27,7 @@ from actors.topics.partitions import Partitions
 from jobd import __version__
 from jobd.api.gateway.node_view import condition_details, node_view
 from jobd.api.views.node_views import NodeStatus, NodeView
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.gate import Gate

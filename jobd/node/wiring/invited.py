@@ -12,8 +12,8 @@ from actors.core.security.invite_text import NodeInvite
 from actors.errors import JobdError, Unauthenticated, Unavailable
 from actors.runtime.link.mesh import LinkRow
 from actors.runtime.transport.monitor import UNKNOWN_KEY
-from jobd.config_sections.cluster import ClusterSection
 from jobd.discovery import is_loopback
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.link_keys import LinkKeys
 
 _LAG_S: Final = 3.0  # a node that lags may not know a new invite for this long

@@ -8,7 +8,7 @@ from pathlib import Path
 from actors.backends.engines.container_engine import engine_sockets
 from actors.core.supervisor.isolation import IsolationRules
 from actors.core.supervisor.launch import Isolation
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.system.user_folders import config_folder
 
 

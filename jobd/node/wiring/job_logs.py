@@ -20,7 +20,7 @@ from actors.execution.restart_watch import RestartWatch
 from actors.execution.results.outbox_sender import OutboxSender
 from actors.execution.results.run_log import Copies, RunLog
 from actors.execution.usage_sampler import UsageSampler
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.wiring.actors import PinnedActors
 
 

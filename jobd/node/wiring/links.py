@@ -45,7 +45,7 @@ from actors.runtime.messages.address import node_of
 from actors.runtime.messages.registry import Locate
 from actors.store.forwarding import Forward, Judged
 from actors.store.replica_messages import HAND_OVER_TYPES
-from jobd.config_sections.cluster import ClusterSection
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.identities import Identities
 from jobd.node.data.invite_note import Contacts
 from jobd.node.wiring.link_trouble import NOT_OF_IT, LinkTrouble, warn_of_foreign_invite

@@ -9,9 +9,9 @@ from typing import Any, Final
 from actors import limits
 from actors.errors import ConfigError, Unavailable
 from actors.runtime.hosts.clock import SystemClock
-from jobd.http.app import serve_tls
-from jobd.http.guard import IS_LOCAL_LISTENER
-from jobd.http.local_guard import LocalGuard
+from jobd.node.http.app import serve_tls
+from jobd.node.http.guard import IS_LOCAL_LISTENER
+from jobd.node.http.local_guard import LocalGuard
 from jobd.node.serving.token_trust import TokenTrust
 from jobd.node.wiring.node import Node
 from jobd.system.subnets import is_neighbor, own_interfaces

@@ -47,10 +47,11 @@ from actors.store.replica import Settle
 from actors.store.wakeups import Wakeups
 from actors.topics.local import LocalNode
 from actors.topics.partitions import ReleasePartitions
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.invite_note import Contacts
 from jobd.node.serving.job_calls import JobCalls
+from jobd.node.upgrade.machine import LocalMachine
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.alerts import AlertSender
 from jobd.node.wiring.broadcasts import start_broadcasts
@@ -72,7 +73,6 @@ from jobd.node.wiring.upgrades import NodeUnderChange
 from jobd.node.wiring.volumes import start_volume_reports
 from jobd.node.wiring.working_directories import membership_of, open_folders
 from jobd.tunnel.door import TunnelDoor
-from jobd.upgrade.machine import LocalMachine
 
 _log: Final = logging.getLogger(__name__)
 _TASK_SET_IDLE_S: Final = 60.0

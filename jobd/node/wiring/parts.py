@@ -29,7 +29,7 @@ from actors.runtime import LoopHost
 from actors.runtime.hosts.clock import SystemClock
 from jobd.api.base.event_tail import EventTails
 from jobd.api.gateway.secrets import ready_key, ready_secrets
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.identities import Identities
 from jobd.node.processes.history_process import HistoryProcess
@@ -37,6 +37,7 @@ from jobd.node.serving.audit import NodeAudit
 from jobd.node.telemetry.job_traces import JobTraces
 from jobd.node.telemetry.metrics import NodeMetrics
 from jobd.node.telemetry.otlp import open_export
+from jobd.node.upgrade.machine import LocalMachine
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.cluster_switch import ClusterSwitch
@@ -56,7 +57,6 @@ from jobd.node.wiring.tls import NodeTls
 from jobd.node.wiring.topics import open_topic_log
 from jobd.node.wiring.unknown_logs import UnknownLogs
 from jobd.node.wiring.upgrades import FORMATS
-from jobd.upgrade.machine import LocalMachine
 
 _log: Final = logging.getLogger(__name__)
 

@@ -16,7 +16,7 @@ from actors.runtime.engine.actor import Clock
 from actors.runtime.transport.curve import Curve, public_of
 from actors.runtime.transport.keys import Keys
 from actors.runtime.transport.origin import Origin
-from jobd.config_sections.cluster import ClusterSection
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.link_keys import LinkKeys
 from jobd.node.serving.allow_list import AllowList
 

@@ -26,8 +26,8 @@ from actors.errors import DataDirectory, JobdError
 from actors.model import keys
 from actors.model.certificate import Authority, CertificateRequest
 from actors.runtime import LoopHost
-from jobd.config import Config
-from jobd.config_sections.http import names_of
+from jobd.node.config import Config
+from jobd.node.config.http import names_of
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring.seal_box import open_seal_box

@@ -20,8 +20,8 @@ from actors.model.used_image import UsedImage
 from actors.runners.job_supervisor.client import connect_shell
 from actors.runtime import LoopHost
 from jobd.api.gateway.gateway import Gateway
-from jobd.config_sections.cluster import from_this_machine
 from jobd.node.wiring.actors import PinnedActors
+from jobd.system.bound_address import from_this_machine
 from jobd.tunnel.crossings import Crossings
 from jobd.tunnel.job_actors import JobActors
 from jobd.tunnel.job_ports import JobPorts

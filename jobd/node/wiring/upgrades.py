@@ -23,12 +23,12 @@ from actors.execution.keep_awake import StayAwake
 from actors.model.codec import SCHEMA
 from actors.runtime import LoopHost
 from actors.runtime.hosts.clock import SystemClock
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data import data_directory
+from jobd.node.upgrade.machine import LocalMachine
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.port_keys import open_keys
 from jobd.tls.contexts import CertificateFiles
-from jobd.upgrade.machine import LocalMachine
 
 # The versions of a node's files. Other releases compare them by these names, so never rename them.
 FORMATS: Final = {

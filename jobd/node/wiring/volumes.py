@@ -16,7 +16,7 @@ from actors.execution.folder_service.kept import Membership
 from actors.execution.volume_reports import report_volumes
 from actors.model.volume import CONTAINER
 from actors.runtime import LoopHost
-from jobd.config import ExecutionSection
+from jobd.node.config import ExecutionSection
 from jobd.node.wiring.disk_space import running_jobs
 
 

@@ -53,8 +53,8 @@ from actors.model import keys
 from actors.runtime import LoopHost
 from actors.store.replica_messages import SubmitTxn
 from jobd.api.gateway.own_node import ResolveRefs
-from jobd.config import Config, ExecutionSection
-from jobd.config_sections.s3 import S3Section
+from jobd.node.config import Config, ExecutionSection
+from jobd.node.config.s3 import S3Section
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.files import FILES

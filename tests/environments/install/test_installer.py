@@ -114,7 +114,9 @@ def test_failures_leave_the_earlier_release(laptop, mirror, tmp_path):
         edit_wheel=lambda files: files.pop("jobd_cluster-7.2.dist-info/WHEEL"),
     )
     assert laptop.install(invalid, code=1).endswith("Download or build the release again.\n")
-    empty = archive(tmp_path, version="7.2", edit_wheel=lambda files: files.pop("jobd/config.py"))
+    empty = archive(
+        tmp_path, version="7.2", edit_wheel=lambda files: files.pop("jobd/node/keys_command.py")
+    )
     with laptop.start(sys.executable, empty, "--login") as process:
         assert "the new JobD doesn't start" in process.communicate()[0]
     laptop.variables["PIP_INDEX_URL"] = "http://ann:s3cret@127.0.0.1:1/simple"

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from jobd.kafka.wire.admin import DescribeGroupsRequest
+from jobd.node.kafka.wire.admin import DescribeGroupsRequest
 from tests.integration.node_process import Refused, until
 
 pytestmark = pytest.mark.timeout(1200)  # the first test of a language installs its clients

@@ -8,7 +8,7 @@ import pytest
 from aiohttp import ClientSession, web
 from playwright.sync_api import expect
 
-from jobd.http.connections import note_arrival
+from jobd.node.http.connections import note_arrival
 from tests.environments.ui.conftest import NodeInMemory
 
 PREFIX = "/tools/jobd"

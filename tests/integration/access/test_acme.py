@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from jobd.dev.free_port import free_port
-from jobd.http.app import serve_challenges
+from jobd.node.http.app import serve_challenges
 from jobd.node.serving.acme_port import AcmePort
 from jobd.tls.acme import ACME_FAILED
 from jobd.tls.acme.folder import AcmeFolder

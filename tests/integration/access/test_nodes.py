@@ -13,9 +13,9 @@ from actors.core.security.invite_text import NodeInvite, parse_node_invite
 from actors.errors import Unavailable
 from actors.runtime.hosts.clock import SystemClock
 from jobd.client import Client
-from jobd.config import Config
-from jobd.config_sections.cluster import ClusterSection
 from jobd.dev.free_port import free_port
+from jobd.node.config import Config
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring.entrance import Entrance
 from jobd.node.wiring.invited import make_keys

@@ -9,9 +9,9 @@ import pytest
 
 from actors.errors import Unauthenticated
 from actors.runtime.hosts.clock import SystemClock
-from jobd.config import Config, NodeSection
-from jobd.config_sections.cluster import ClusterSection
 from jobd.dev.free_port import free_port
+from jobd.node.config import Config, NodeSection
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring import entrance as entrance_module

@@ -20,8 +20,8 @@ from actors.errors import ActorUnavailable, ConfigError, Forbidden, Unauthentica
 from actors.runtime.hosts.clock import SystemClock
 from actors.runtime.link.outbound import Outbound
 from actors.runtime.transport.curve import new_curve
-from jobd.config import Config
 from jobd.dev.free_port import free_port
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.wiring import entrance
 from jobd.node.wiring.port_keys import open_keys

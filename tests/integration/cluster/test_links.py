@@ -13,8 +13,8 @@ from actors.model.epoch import Epoch, Member
 from actors.runtime import LoopHost
 from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
-from jobd.config_sections.cluster import ClusterSection
 from jobd.dev.free_port import free_port
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.identities import Identities
 from jobd.node.wiring.links import NodeLinks

@@ -15,9 +15,9 @@ import pytest
 from actors.backends.gpu.host import Host
 from actors.core.supervisor.attempt_mark import mark_of
 from actors.model import keys
-from jobd import config
-from jobd.doctor.containers import containers
-from jobd.doctor.subject import Subject
+from jobd.node import config
+from jobd.node.doctor.containers import containers
+from jobd.node.doctor.subject import Subject
 from tests.integration.containers import builds, dns_server
 from tests.integration.containers.engines import SCRIPT, Containerd, running_engine
 from tests.integration.containers.jobs import ended, lines, submit

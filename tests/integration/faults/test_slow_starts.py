@@ -18,7 +18,7 @@ from actors.errors import Unavailable
 from actors.history.store import WRITER
 from actors.runners.job_supervisor import client
 from actors.runtime import LoopHost
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.processes import history_process
 from jobd.node.processes.supervisor_port import ReconnectingPort

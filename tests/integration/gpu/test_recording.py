@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from actors.errors import InvalidInput, NotFound
-from jobd.doctor import gpu_recording
+from jobd.node.doctor import gpu_recording
 from jobd.service.commands import doctor
 from tests.integration.node_process import until
 from tests.support.nvml.machine import GIB, GPU, RTX_4090

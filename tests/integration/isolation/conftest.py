@@ -7,8 +7,8 @@ import os
 import pytest
 import yaml
 
-from jobd.doctor.isolation import obstacle_to_namespaces
 from jobd.node.data.link_keys import LinkKeys
+from jobd.node.doctor.isolation import obstacle_to_namespaces
 from tests.integration.node_process import NodeProcess
 from tests.support.parts import need
 

@@ -15,7 +15,7 @@ from actors.backends import bubblewrap
 from actors.core.supervisor.launch import Isolation, Volume
 from actors.runners.job_supervisor.commands.probe import failure_of
 from actors.runners.job_supervisor.commands.sandbox import Sandbox
-from jobd.doctor.isolation import obstacle
+from jobd.node.doctor.isolation import obstacle
 from tests.integration.isolation.conftest import need_isolation
 
 
@@ -52,7 +52,7 @@ def test_the_nodes_python_may_be_behind_a_link_in_its_environment_as_uv_lays_it_
     )
     (top / "pyvenv.cfg").write_text(f"home = {home}\n")
     paths = f"{Path(bubblewrap.__file__).parents[2]}:{sysconfig.get_path('purelib')}"
-    code = "from jobd.doctor.isolation import obstacle; print(obstacle())"
+    code = "from jobd.node.doctor.isolation import obstacle; print(obstacle())"
     command, environment = [top / "bin/python", "-c", code], os.environ | {"PYTHONPATH": paths}
     assert subprocess.check_output(command, env=environment, text=True) == "None\n"
 

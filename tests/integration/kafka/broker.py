@@ -11,9 +11,9 @@ from typing import Any
 
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
-from jobd.kafka.table import APIS
-from jobd.kafka.wire import admin, cluster, groups, records
-from jobd.kafka.wire.codec import Message, Reader, encode
+from jobd.node.kafka.table import APIS
+from jobd.node.kafka.wire import admin, cluster, groups, records
+from jobd.node.kafka.wire.codec import Message, Reader, encode
 from tests.integration.node_process import NodeProcess, running
 
 KEYS = {api.request: key for key, api in APIS.items()}

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from jobd.kafka.wire import groups
-from jobd.kafka.wire.codec import Reader, encode
-from jobd.kafka.wire.codes import Code
-from jobd.kafka.wire.records import TopicPartitions
+from jobd.node.kafka.wire import groups
+from jobd.node.kafka.wire.codec import Reader, encode
+from jobd.node.kafka.wire.codes import Code
+from jobd.node.kafka.wire.records import TopicPartitions
 
 
 class Member:

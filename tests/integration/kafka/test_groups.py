@@ -9,10 +9,10 @@ from urllib.parse import quote
 import pytest
 
 from jobd.client import Client, Consumer
-from jobd.kafka.wire import groups
-from jobd.kafka.wire.codec import encode
-from jobd.kafka.wire.codes import Code
-from jobd.kafka.wire.records import TopicPartitions
+from jobd.node.kafka.wire import groups
+from jobd.node.kafka.wire.codec import encode
+from jobd.node.kafka.wire.codes import Code
+from jobd.node.kafka.wire.records import TopicPartitions
 from tests.integration.client.conftest import cluster_of
 from tests.integration.consumers.stream_triggers import produce
 from tests.integration.kafka.member import Member

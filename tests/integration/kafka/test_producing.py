@@ -9,8 +9,8 @@ import pytest
 
 from actors import limits
 from actors.core.topic import batch
-from jobd.kafka.wire import cluster, records
-from jobd.kafka.wire.codes import Code
+from jobd.node.kafka.wire import cluster, records
+from jobd.node.kafka.wire.codes import Code
 from tests.integration.consumers.stream_triggers import FAILS_ON_BAD, consume, processed
 from tests.integration.kafka.batches import TINY, numbered
 from tests.integration.kafka.broker import batch_of, produce_request

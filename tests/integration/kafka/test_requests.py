@@ -9,10 +9,10 @@ import pytest
 
 from actors import limits
 from actors.core.topic import batch
-from jobd.kafka.table import APIS
-from jobd.kafka.wire import cluster, records
-from jobd.kafka.wire.codec import encode
-from jobd.kafka.wire.codes import Code
+from jobd.node.kafka.table import APIS
+from jobd.node.kafka.wire import cluster, records
+from jobd.node.kafka.wire.codec import encode
+from jobd.node.kafka.wire.codes import Code
 from tests.integration.kafka.broker import Wire, batch_of, fetch_request, framed, produce_request
 from tests.integration.node_process import until
 from tests.integration.security.fuzz_kafka import damaged, sample

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from jobd.kafka.wire import admin, cluster, records
-from jobd.kafka.wire.codes import Code
+from jobd.node.kafka.wire import admin, cluster, records
+from jobd.node.kafka.wire.codes import Code
 from tests.integration.kafka.broker import batch_of, listening
 
 

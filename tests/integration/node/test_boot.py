@@ -16,9 +16,9 @@ import pytest
 
 from actors.backends.replica.segment_log import SegmentLog
 from actors.errors import DataDirectory, StorageFailed
-from jobd.config import Config, HttpSection, NodeSection, TelemetrySection
-from jobd.config_sections.cluster import ClusterSection
 from jobd.node import boot
+from jobd.node.config import Config, HttpSection, NodeSection, TelemetrySection
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 
 SOON_S = 8.0

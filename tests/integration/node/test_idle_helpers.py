@@ -15,7 +15,7 @@ from actors.core.history.history import Batch, Position
 from actors.core.history.history_port import RunQuery, Where, Write
 from actors.history.store import QUERIES, WRITER
 from actors.runtime import LoopHost
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory, new_node_id
 from jobd.node.processes.history_process import HistoryProcess
 from jobd.system.process_tree import below

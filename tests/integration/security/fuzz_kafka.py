@@ -19,9 +19,9 @@ import cramjam
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.errors import InvalidInput
-from jobd.kafka.batches import storable
-from jobd.kafka.table import APIS
-from jobd.kafka.wire.codec import Reader, encode
+from jobd.node.kafka.batches import storable
+from jobd.node.kafka.table import APIS
+from jobd.node.kafka.wire.codec import Reader, encode
 from tests.integration.security.damage import damaged, main
 
 

@@ -14,8 +14,8 @@ from aiohttp import web
 from actors import limits
 from actors.errors import ConfigError
 from actors.model.scopes import SCOPES
-from jobd.http import build_app, serve
-from jobd.http.app import route_table
+from jobd.node.http import build_app, serve
+from jobd.node.http.app import route_table
 from tests.unit.http.facade import Facade, facade
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE")

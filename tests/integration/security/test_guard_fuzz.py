@@ -12,7 +12,7 @@ import pytest
 from hypothesis import strategies as st
 
 from jobd.api.routing.route import SSE
-from jobd.http.app import route_table
+from jobd.node.http.app import route_table
 from tests.support.properties import examples, given
 from tests.unit.http.facade import Facade, facade
 

@@ -17,7 +17,7 @@ import pytest
 from actors import limits
 from actors.model.scopes import SCOPES
 from jobd.api.routing.route import SSE, WEBSOCKET, Route
-from jobd.http.app import route_table
+from jobd.node.http.app import route_table
 from tests.unit.http.facade import Facade, facade
 from tests.unit.memory.node import NOW_MS
 

@@ -17,7 +17,7 @@ from prometheus_client import CollectorRegistry
 
 from actors import limits
 from jobd.api.routing.route import SSE
-from jobd.http.app import build_metrics_app, route_table
+from jobd.node.http.app import build_metrics_app, route_table
 from tests.integration.security.raw_client import RawClient
 from tests.unit.http.facade import Facade, facade
 

@@ -54,7 +54,7 @@ from actors.model.node import NodeRecord
 from actors.runtime.engine.actor import Behaviour
 from actors.store.event_bus import EventBus
 from actors.store.wakeups import Wakeups
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.wiring.actors import PinnedActors
 from jobd.node.wiring.gate import Gate
 from jobd.node.wiring.inspector import NodeInspector

@@ -6,8 +6,8 @@ import msgspec
 
 from actors.backends.bubblewrap import private_settings
 from actors.history.store import MESSAGES
-from jobd.config import Config
-from jobd.http.app import build_app
+from jobd.node.config import Config
+from jobd.node.http.app import build_app
 from jobd.node.wiring.links import NODE_TYPES
 
 build_app(Mock(), clock=int)  # `re` keeps the patterns of the routes

@@ -27,7 +27,7 @@ from actors.model.spec import JobSpec
 from actors.model.token import RevokedToken, Token
 from jobd.api.routing.principal import authenticate, is_valid
 from jobd.api.routing.without_host import WITHOUT_HOST
-from jobd.http.app import route_table
+from jobd.node.http.app import route_table
 from tests.integration.node_process import Refused
 from tests.unit.http.members import set_level
 from tests.unit.limits.node import JOB, STEP, ControlledNode

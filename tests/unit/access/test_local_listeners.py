@@ -20,8 +20,8 @@ from actors.errors import ActorUnavailable, ConfigError, NotFound
 from jobd.api.base.local_listeners import LocalListener, format_listeners
 from jobd.client.endpoints import Ops
 from jobd.client.local_network import LocalNetwork
-from jobd.config_sections.http import HttpSection
 from jobd.discovery.choice import Found
+from jobd.node.config.http import HttpSection
 from jobd.node.serving.token_trust import TokenTrust
 from jobd.service.settings import ask_for_local_network
 from jobd.tls import FIXED_NAME, KEY_PIN

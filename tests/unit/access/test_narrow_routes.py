@@ -18,7 +18,7 @@ from jobd.api.routing.principal import Principal
 from jobd.api.routing.route import SSE, WEBSOCKET, Request, Route, perform
 from jobd.api.table import ROUTES
 from jobd.client import Client
-from jobd.http.app import route_table
+from jobd.node.http.app import route_table
 from jobd.node.serving.cluster_port import open_cluster_port
 from tests.unit.access.narrow import HIDDEN, UPGRADE, Shop
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from actors.errors import ConfigError
-from jobd.config import load
-from jobd.config_sections.cluster import ClusterSection, from_this_machine
-from jobd.config_sections.http import HttpSection
+from jobd.node.config import load
+from jobd.node.config.cluster import ClusterSection
+from jobd.node.config.http import HttpSection
 from jobd.node.wiring.invited import is_out_of_reach
+from jobd.system.bound_address import from_this_machine
 from jobd.transport.failures import unreachable
 
 PUBLIC = {"http.public": "0.0.0.0:8443"}

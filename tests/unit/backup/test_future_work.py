@@ -19,7 +19,7 @@ from actors.model.dataset import Dataset
 from actors.model.job import Job
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec
-from jobd.doctor.recovery import _judge_workers
+from jobd.node.doctor.recovery import _judge_workers
 from tests.cluster.files import make_files
 from tests.unit.files.nodes import cluster, on_loop, pass_time, upkeep
 

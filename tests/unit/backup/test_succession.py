@@ -19,9 +19,9 @@ from actors.model.node import NodeProfile, NodeRecord
 from actors.model.resources import Resources
 from actors.model.secret import SealKey
 from actors.model.session import Session
-from jobd import config
-from jobd.config_sections.portable import INHERITED, LOCAL, NAMED, PORTABLE
+from jobd.node import config
 from jobd.node.backup.inheritance import hand_over, settings_of
+from jobd.node.config.portable import INHERITED, LOCAL, NAMED, PORTABLE
 from tests.unit.backup.leaped_state import state_of
 
 OLD = {
@@ -62,7 +62,7 @@ def restored(record):
 
 
 def test_every_key_is_classified_once():
-    """Add a new key to one of the groups in `jobd/config_sections/portable.py`."""
+    """Add a new key to one of the groups in `jobd/node/config/portable.py`."""
     assert sorted((*PORTABLE, *NAMED, *LOCAL)) == sorted(config._types())
 
 

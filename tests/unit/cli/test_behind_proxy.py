@@ -6,7 +6,7 @@ import pytest
 from aiohttp import web
 
 from jobd.api.base.failure import error_of
-from jobd.http import build_app
+from jobd.node.http import build_app
 
 
 @pytest.fixture(autouse=True)

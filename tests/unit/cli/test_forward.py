@@ -13,7 +13,7 @@ from jobd.cli.base.failure import NOT_FOUND, USAGE
 from jobd.cli.jobs.job_forward import Forward, listening
 from jobd.dev.free_port import free_port
 from jobd.discovery.choice import Found
-from jobd.http.dispatch import _send_items
+from jobd.node.http.dispatch import _send_items
 from tests.unit.cli.jobs import newest, spec_of, succeed
 from tests.unit.cli.pools import BIG, lease
 from tests.unit.memory.node import NOW_MS
@@ -114,7 +114,9 @@ def test_a_client_that_leaves_during_the_handshake_is_no_error(served, monkeypat
     job = submit(served)
     served.do(served.node.start, job)
     served.node.gateway.tunnels.open = lambda *_: None
-    monkeypatch.setattr("jobd.http.dispatch.check_upgrade", lambda each: each.transport.close())
+    monkeypatch.setattr(
+        "jobd.node.http.dispatch.check_upgrade", lambda each: each.transport.close()
+    )
     with pytest.raises(ConnectionError):
         refusal(served, job)
     assert served.api("GET", f"/jobs/{job}").status == 200
@@ -126,7 +128,7 @@ def test_a_client_that_leaves_before_a_stream_begins_is_no_error(served, monkeyp
         request.transport.close()
         return await _send_items(request, answer)
 
-    monkeypatch.setattr("jobd.http.dispatch._send_items", leave)
+    monkeypatch.setattr("jobd.node.http.dispatch._send_items", leave)
     with pytest.raises(OSError):
         served.api("GET", "/changes")
     assert served.api("GET", "/status").status == 200

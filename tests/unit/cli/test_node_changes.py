@@ -24,8 +24,8 @@ from actors.model.node import NodeRecord
 from actors.model.session import Session
 from jobd.api.base.message import ApiReply
 from jobd.cli.cluster import node_changes
+from jobd.node.upgrade.overlay import REMOTE_KEYS
 from jobd.release.installed import Release
-from jobd.upgrade.overlay import REMOTE_KEYS
 from tests.docs.pages import table
 from tests.integration.node_process import until
 from tests.support.jobctl import InProcess

@@ -15,7 +15,7 @@ from actors.runtime.codec.vocabulary import Vocabulary
 from actors.runtime.link.link import Link
 from jobd.api.base.message import ApiRequest
 from jobd.api.routing.principal import authenticate
-from jobd.http import build_app
+from jobd.node.http import build_app
 from jobd.node.serving.door import ApiDoor
 from tests.unit.http.facade import Facade
 from tests.unit.memory.node import MemoryNode

@@ -18,8 +18,8 @@ from actors.model.join_token import JoinToken
 from actors.model.node import NodeRecord
 from actors.runtime.transport.curve import new_curve
 from actors.runtime.transport.key_file import make_key_file, read_key_file
-from jobd.keys_command import keys
 from jobd.node.data.link_keys import AllowedKey, LinkKeys
+from jobd.node.keys_command import keys
 from jobd.node.serving.allow_list import AllowList
 from tests.unit.cluster.clock import Clock
 

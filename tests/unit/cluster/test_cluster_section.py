@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from actors.errors import ConfigError
-from jobd.config import load
+from jobd.node.config import load
 
 THREE = ["node1:7800", "node2:7800", "node3:7800"]
 KEY = "0f" * 32

@@ -15,8 +15,8 @@ from actors.model.epoch import Epoch, Member
 from actors.runtime import SimHost
 from actors.runtime.link.mesh import LinkRow
 from actors.runtime.transport.monitor import UNKNOWN_KEY
-from jobd.config import Config
 from jobd.node.boot import Options, _enter
+from jobd.node.config import Config
 from jobd.node.data.data_directory import NodeDirectory
 from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring.link_trouble import NOT_OF_IT, TELL_EVERY_S, LinkTrouble

@@ -12,7 +12,7 @@ from actors.errors import ConfigError, Forbidden
 from actors.runtime.transport.curve import new_curve, public_of
 from actors.runtime.transport.keys import Keys
 from actors.runtime.transport.origin import Origin
-from jobd.config_sections.cluster import ClusterSection
+from jobd.node.config.cluster import ClusterSection
 from jobd.node.data.link_keys import LinkKeys
 from jobd.node.serving.cluster_port import endpoint
 from jobd.node.wiring import port_keys

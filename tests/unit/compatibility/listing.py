@@ -50,14 +50,14 @@ _STARTED_MODULES = (
 def surface(checkout: Path) -> set[Fact]:
     """Return the surface of a checkout, whose packages must be the ones that Python imports."""
     assert Path(import_module("jobd").__file__).parent == checkout / "jobd"
-    routes = import_module("jobd.http.app").route_table()
-    document = import_module("jobd.http.openapi").openapi(routes, "")
+    routes = import_module("jobd.node.http.app").route_table()
+    document = import_module("jobd.node.http.openapi").openapi(routes, "")
     metrics = checkout / "docs/reference/metrics.md"
     return {
         *http_facts(document),
         *_command_facts("jobctl", import_module("jobd.cli.__main__").cli),
         *_command_facts("jobd", import_module("jobd.__main__").cli),
-        *_config_facts("config", import_module("jobd.config").Config),
+        *_config_facts("config", import_module("jobd.node.config").Config),
         *_metric_facts(metrics.read_text("utf-8")),
         *_program_facts(checkout),
         *python_facts(document["components"]["schemas"].keys()),

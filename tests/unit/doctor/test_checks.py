@@ -19,13 +19,13 @@ from actors.core.disk.usage import DiskUsage
 from actors.core.placement import PoolRoom
 from actors.core.scheduling.pool_report import PoolReport
 from actors.errors import ConfigError
-from jobd import config as configuration
 from jobd.api.views.node_views import Condition
-from jobd.doctor import compilers, containers, gpus, history, host, network
-from jobd.doctor.examination import examine
-from jobd.doctor.pools import pools
-from jobd.doctor.subject import Running, Subject
-from jobd.doctor.variables import variables
+from jobd.node import config as configuration
+from jobd.node.doctor import compilers, containers, gpus, history, host, network
+from jobd.node.doctor.examination import examine
+from jobd.node.doctor.pools import pools
+from jobd.node.doctor.subject import Running, Subject
+from jobd.node.doctor.variables import variables
 from jobd.node.wiring.containers import ContainerClient
 from tests.docs.pages import ROOT
 from tests.integration.gpu.conftest import machine  # noqa: F401 - a fixture
@@ -293,7 +293,7 @@ def test_an_engine_beside_a_gpu_needs_the_toolkit(subject, tmp_path, engine, sta
     ],
 )
 def test_podman_needs_the_cdi_file(subject, tmp_path, monkeypatch, version, kind, expected):
-    monkeypatch.setattr("jobd.doctor.toolkit.CDI_FOLDERS", (tmp_path / "missing", tmp_path))
+    monkeypatch.setattr("jobd.node.doctor.toolkit.CDI_FOLDERS", (tmp_path / "missing", tmp_path))
     (tmp_path / "libnvidia-ml.so.1").touch()
     (tmp_path / "nvidia-container-runtime-hook").touch(0o755)
     (tmp_path / "gpus.yaml").write_text(f"kind: {kind}")

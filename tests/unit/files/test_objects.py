@@ -12,7 +12,7 @@ import pytest
 from actors.backends.s3 import S3Objects
 from actors.core.text.object_url import ObjectUrl
 from actors.errors import Cancelled, ConfigError, InvalidInput
-from jobd.config import load
+from jobd.node.config import load
 
 pytestmark = pytest.mark.slow
 

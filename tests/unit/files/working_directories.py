@@ -21,7 +21,7 @@ from actors.model import keys
 from actors.model.job_files import Artifacts, Upload
 from actors.model.spec import JobSpec
 from actors.store.replica_messages import SubmitTxn
-from jobd.config import Config
+from jobd.node.config import Config
 from jobd.node.wiring.working_directories import open_folders
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import cluster

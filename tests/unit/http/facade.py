@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from aiohttp import web
 
-from jobd.http import build_app, serve
+from jobd.node.http import build_app, serve
 from tests.unit.memory.thread import NodeThread
 
 

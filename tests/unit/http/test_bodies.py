@@ -14,8 +14,8 @@ from aiohttp.test_utils import make_mocked_request
 from actors import limits
 from actors.errors import InvalidInput
 from jobd.api.table import operations
-from jobd.http.bodies import Bodies
-from jobd.http.refusals import REFUSED
+from jobd.node.http.bodies import Bodies
+from jobd.node.http.refusals import REFUSED
 from tests.unit.http.facade import Facade
 from tests.unit.limits.reaching import states
 

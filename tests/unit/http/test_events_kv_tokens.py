@@ -9,7 +9,7 @@ from prometheus_client import CollectorRegistry, Counter
 
 from actors.core.store.txn import Txn
 from actors.model.event import EventDraft
-from jobd.http.app import route_table
+from jobd.node.http.app import route_table
 from tests.unit.http.events import emit
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import SPEC, submit
@@ -206,7 +206,7 @@ def test_metrics_have_their_own_app() -> None:
 
     from aiohttp.test_utils import TestClient, TestServer
 
-    from jobd.http import build_metrics_app
+    from jobd.node.http import build_metrics_app
 
     registry = CollectorRegistry()
     Counter("jobd_jobs_completed", "Jobs that succeeded", registry=registry).inc()

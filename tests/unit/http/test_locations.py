@@ -5,7 +5,7 @@ from urllib.parse import urljoin
 import pytest
 from aiohttp.test_utils import make_mocked_request
 
-from jobd.http.locations import location_in_server
+from jobd.node.http.locations import location_in_server
 
 ROOT = "/api/v1/servers/web"
 

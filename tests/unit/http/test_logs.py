@@ -20,7 +20,7 @@ from actors.core.supervisor.log_record import PARTIAL, STDERR, TRUNCATED
 from actors.errors import Unavailable
 from actors.model import keys
 from actors.store.wakeups import Grown
-from jobd.http.sse import EventStream
+from jobd.node.http.sse import EventStream
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import make_members, submit
 from tests.unit.limits.reaching import states

@@ -9,8 +9,8 @@ import pytest
 
 from actors.core.spec.broadcast import broadcast_schema
 from actors.core.spec.schema import job_schema
-from jobd.http.app import route_table
-from jobd.http.openapi import openapi
+from jobd.node.http.app import route_table
+from jobd.node.http.openapi import openapi
 
 ROUTES = {route.operation: (path, route) for path, route in route_table()}
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from jsonschema import Draft202012Validator
 
-from jobd.http.plain_schema import plain
+from jobd.node.http.plain_schema import plain
 
 TEXT, SECRET = {"type": "string"}, {"type": "object", "required": ["secret"]}
 NUMBER, BOOLEAN = {"type": "number"}, {"type": "boolean"}

@@ -13,8 +13,8 @@ import pytest
 
 from actors import limits
 from jobd.api.views.node_views import ActorView
-from jobd.http.compression import choose_coding
-from jobd.http.rates import Rates
+from jobd.node.http.compression import choose_coding
+from jobd.node.http.rates import Rates
 from tests.integration.node_process import until
 from tests.unit.http.facade import Facade, facade
 from tests.unit.http.jobs import submit

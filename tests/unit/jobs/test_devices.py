@@ -15,7 +15,7 @@ from actors.model.node import NodeProfile
 from actors.model.resources import Resources
 from actors.runners.job_supervisor.containers.devices import given_devices
 from actors.runners.job_supervisor.containers.problems import CannotStartError
-from jobd.config import ContainerSection
+from jobd.node.config import ContainerSection
 from tests.unit.spec.containers import launch_of, spec_of
 
 

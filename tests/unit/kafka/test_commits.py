@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from actors import limits
 from actors.core.topic.groups import find_group
 from jobd.api.gateway.groups import Groups
-from jobd.kafka.wire import groups
-from jobd.kafka.wire.codes import Code
+from jobd.node.kafka.wire import groups
+from jobd.node.kafka.wire.codes import Code
 from tests.integration.kafka.member import Member
 from tests.integration.node_process import until
 

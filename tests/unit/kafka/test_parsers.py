@@ -12,10 +12,14 @@ from actors import limits
 from actors.core.topic import batch
 from actors.core.topic.batch import Record
 from actors.errors import InvalidInput, TooLarge
-from jobd.kafka.batches import storable
-from jobd.kafka.table import APIS
-from jobd.kafka.wire.cluster import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest
-from jobd.kafka.wire.codec import Flexible, Reader, encode
+from jobd.node.kafka.batches import storable
+from jobd.node.kafka.table import APIS
+from jobd.node.kafka.wire.cluster import (
+    DescribeClusterRequest,
+    DescribeClusterResponse,
+    MetadataRequest,
+)
+from jobd.node.kafka.wire.codec import Flexible, Reader, encode
 from tests.integration.kafka.broker import response_to
 from tests.integration.security.fuzz_kafka import CODECS, fuzz, packed, sample
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from actors.errors import ConfigError
-from jobd.config_sections.kafka import KafkaSection
+from jobd.node.config.kafka import KafkaSection
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from jobd.api.gateway.groups import Groups
-from jobd.kafka.session import Session
+from jobd.node.kafka.session import Session
 from tests.integration.kafka.environments import python_clients
 from tests.integration.kafka.running import Program
 from tests.integration.node_process import until

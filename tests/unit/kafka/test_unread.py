@@ -6,7 +6,7 @@ import pytest
 
 from actors import limits
 from actors.model.codec import SCHEMA
-from jobd.kafka.wire.codes import Code
+from jobd.node.kafka.wire.codes import Code
 from tests.integration.kafka.member import Member
 from tests.unit.http.members import set_level
 

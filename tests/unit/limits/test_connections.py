@@ -10,7 +10,7 @@ from http.client import HTTPConnection, HTTPSConnection
 
 import pytest
 
-from jobd.http.app import build_app, serve_tls
+from jobd.node.http.app import build_app, serve_tls
 from jobd.tls import FIXED_NAME
 from jobd.tls.contexts import ServerContexts
 from jobd.tls.pinned import unverified_context

@@ -11,7 +11,7 @@ from actors.core.supervisor.pools.ray import RaySettings
 from actors.core.supervisor.pools.settings import PoolSettings
 from actors.errors import ConfigError
 from actors.runners.job_supervisor.scripts import module_files
-from jobd.config_sections.pools import check_pools
+from jobd.node.config.pools import check_pools
 from tests.integration.node_process import until
 from tests.unit.limits.reaching import reach, refused, states
 

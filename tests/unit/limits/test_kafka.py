@@ -16,9 +16,9 @@ from actors.errors import Unavailable
 from actors.model import keys
 from jobd.api.gateway.topics import Topics
 from jobd.api.routing.principal import Principal
-from jobd.kafka import produce
-from jobd.kafka.wire import admin, cluster, codec, groups, records
-from jobd.kafka.wire.codes import Code
+from jobd.node.kafka import produce
+from jobd.node.kafka.wire import admin, cluster, codec, groups, records
+from jobd.node.kafka.wire.codes import Code
 from tests.integration.kafka.batches import TINY, numbered
 from tests.integration.kafka.broker import Wire, batch_of, produce_request
 from tests.integration.kafka.member import Member

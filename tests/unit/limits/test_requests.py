@@ -12,8 +12,8 @@ from actors.core.store.txn import Txn
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.secret import Secret
-from jobd.http import guard
-from jobd.http.rates import Rates
+from jobd.node.http import guard
+from jobd.node.http.rates import Rates
 from tests.integration.node_process import Refused, until
 from tests.unit.http.webhooks import NEW, OLD, post, secret, webhook
 from tests.unit.limits.reaching import reach, refused

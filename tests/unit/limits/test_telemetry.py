@@ -10,8 +10,8 @@ import pytest
 from opentelemetry.sdk.trace.export import SpanExportResult
 
 from actors.core.topic.requests import Lag
-from jobd.config import Config
-from jobd.doctor import examination
+from jobd.node.config import Config
+from jobd.node.doctor import examination
 from jobd.node.telemetry.group_metrics import GroupMetrics
 from jobd.node.telemetry.otlp import SpanExport
 from jobd.node.wiring import diagnostics

@@ -7,8 +7,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from jobd.kafka.listener import KafkaListener
-from jobd.kafka.session import Service
+from jobd.node.kafka.listener import KafkaListener
+from jobd.node.kafka.session import Service
 from tests.integration.kafka.broker import Wire
 from tests.unit.limits.node import ControlledNode
 from tests.unit.memory.topics import topics_of

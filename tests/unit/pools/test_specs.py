@@ -13,7 +13,7 @@ from actors.core.spec import parse_job, pools
 from actors.core.spec.broadcast import parse_broadcast
 from actors.errors import ConfigError, InvalidSpec
 from jobd.api.jobs.written_job import written_job
-from jobd.config import load
+from jobd.node.config import load
 from tests.docs.pages import ROOT
 
 COMMAND = {"name": "j", "type": "command", "cmd": "true", "placement": {"pool": "big"}}

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from actors.model.extras import EXTRAS
-from jobd.upgrade.machine import _extras_from_pip
+from jobd.node.upgrade.machine import _extras_from_pip
 
 
 def test_a_node_recognises_every_extra_that_adds_a_package():

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from jobd.doctor.apparmor import OLD_PROFILE, apparmor, namespace_remedy
+from jobd.node.doctor.apparmor import OLD_PROFILE, apparmor, namespace_remedy
 from jobd.service.apparmor import load_profile, needed_profile, remove_profile
 from jobd.service.layout import SYSTEM, Layout
 from jobd.service.managed_file import ManagedFile

@@ -13,7 +13,7 @@ from actors.core.supervisor.isolation import offered
 from actors.errors import InvalidSpec
 from jobd.api.jobs.written_job import written_job
 from jobd.client.spec_changes import changed
-from jobd.config import Config, ExecutionSection
+from jobd.node.config import Config, ExecutionSection
 from jobd.node.wiring.capacity import own_capacity
 from jobd.node.wiring.execution import _configured
 from tests.unit.spec.containers import spec_of

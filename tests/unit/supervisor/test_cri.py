@@ -27,9 +27,9 @@ from actors.runners.job_supervisor.containers.cri.files import mounted_paths
 from actors.runners.job_supervisor.containers.cri.log_file import LogFile, output_in
 from actors.runners.job_supervisor.containers.cri.request import sandbox_config, unsupported
 from actors.runners.job_supervisor.containers.problems import CannotStartError, cannot
-from jobd import config
-from jobd.doctor.containers import containers
-from jobd.doctor.subject import Subject
+from jobd.node import config
+from jobd.node.doctor.containers import containers
+from jobd.node.doctor.subject import Subject
 from tests.unit.limits.lowering import lowered
 from tests.unit.limits.reaching import states
 

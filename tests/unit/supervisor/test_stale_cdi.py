@@ -9,7 +9,7 @@ import pytest
 
 from actors.runners.job_supervisor.containers.docker.gpus import way_of
 from actors.runners.job_supervisor.containers.problems import NOT_STARTED, cannot
-from jobd.doctor.toolkit import cdi_file, toolkit
+from jobd.node.doctor.toolkit import cdi_file, toolkit
 
 
 @pytest.mark.parametrize(

@@ -143,4 +143,4 @@ def test_the_state_keeps_its_form_and_tolerates_later_additions(tmp_path):
 def test_the_launcher_loads_no_part_of_a_node():
     code = "import sys, jobd.upgrade.launcher; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-I", "-c", code], text=True).split()
-    assert not {"asyncio", "click", "yaml", "zmq", "jobd.config", "actors.runtime"} & set(loaded)
+    assert not {"asyncio", "click", "yaml", "zmq", "jobd.node", "actors.runtime"} & set(loaded)

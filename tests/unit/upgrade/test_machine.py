@@ -21,12 +21,12 @@ import uvloop
 
 from actors.errors import Conflict, Forbidden
 from actors.model.codec import SCHEMA
-from jobd import config as configuration
+from jobd.node import config as configuration
+from jobd.node.upgrade import machine as module
+from jobd.node.upgrade.machine import LocalMachine
 from jobd.node.wiring.upgrades import check_next_start
-from jobd.upgrade import machine as module
 from jobd.upgrade.changes import Change
 from jobd.upgrade.launch import Launch
-from jobd.upgrade.machine import LocalMachine
 from jobd.upgrade.state import Installation, Setup, State, before_start, begun, on_trial
 from jobd.upgrade.state_file import read_state, releases_folder, write_state
 from tests.support.waiting import eventually

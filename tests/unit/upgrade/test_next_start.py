@@ -3,7 +3,7 @@
 import pytest
 
 from actors.errors import ConfigError
-from jobd import config as configuration
+from jobd.node import config as configuration
 from jobd.node.data.link_keys import LinkKeys
 from jobd.node.wiring.upgrades import check_next_start
 

@@ -7,13 +7,13 @@ import pytest
 from actors import limits
 from actors.errors import ConfigError, InvalidInput
 from jobd import __version__
-from jobd import config as configuration
-from jobd.doctor.subject import Running, Subject
-from jobd.doctor.upgrades import upgrades
+from jobd.node import config as configuration
+from jobd.node.doctor.subject import Running, Subject
+from jobd.node.doctor.upgrades import upgrades
+from jobd.node.upgrade.machine import LocalMachine
+from jobd.node.upgrade.overlay import REMOTE_KEYS, changed, encoded, read_overlay
 from jobd.upgrade.changes import Change
 from jobd.upgrade.launch import Launch
-from jobd.upgrade.machine import LocalMachine
-from jobd.upgrade.overlay import REMOTE_KEYS, changed, encoded, read_overlay
 from jobd.upgrade.state import Setup, State, rolled_back
 from jobd.upgrade.state_file import releases_folder, write_state
 

@@ -18,8 +18,8 @@ from jobd.api.base.exchange import CLIENT_VERSION, VERSION_HEADER, ApiReply
 from jobd.client.endpoints import Ops
 from jobd.client.old_node import OldNodes
 from jobd.client.troubles import Troubles
+from jobd.node.upgrade.takeover import check_formats, check_previous
 from jobd.upgrade.state import Setup, State, begun, confirmed, on_trial
-from jobd.upgrade.takeover import check_formats, check_previous
 from tests.docs.pages import ROOT
 from tests.environments.upgrade.releases import COMMITS
 from tests.unit.cluster.joining import NOW, come, commit

@@ -1,5 +1,0 @@
-"""The HTTP server of a node. It reaches actors only through `gateway.Gateway`."""
-
-from jobd.http.app import build_app, build_metrics_app, serve
-
-__all__ = ["build_app", "build_metrics_app", "serve"]

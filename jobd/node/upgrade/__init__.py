@@ -1,0 +1,1 @@
+"""The node's side of remote upgrades, settings and restarts (docs/internals/upgrades.md)."""
