@@ -16,9 +16,9 @@ def test_an_image_waits_until_the_log_has_what_it_holds() -> None:
     backlog = ImageBacklog({}, [], moved=True)
     backlog.gather(State(), chain)
     assert backlog.is_writing
-    assert backlog.hand_over(durable=len(log)) is None
+    assert backlog.take_image(durable=len(log)) is None
     cluster.settle(500)
-    image = backlog.hand_over(durable=len(log))
+    image = backlog.take_image(durable=len(log))
     assert image is not None
     assert image.executed == 1
-    assert backlog.hand_over() is None, "it is handed over once"
+    assert backlog.take_image() is None, "it is handed over once"
