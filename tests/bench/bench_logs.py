@@ -17,7 +17,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
@@ -51,7 +52,7 @@ from jobd.client import Client
 with Client() as client:
     sys.stdout.writelines(line.text for line in client.logs(sys.argv[1]))
 """
-_ROUNDS: Final = 3
+_ROUNDS: Final = 7
 _PARTS: Final = ("live", "stored")
 
 
@@ -97,8 +98,9 @@ def measure_delay(report: Report, node: NodeProcess) -> None:
     report.add("delay of a single line, p50", percentile(late_ms, 50), "ms", at_most=200)
 
 
-def stored_log_costs(data: Path, python: Path, lines: int) -> dict[str, float]:
-    """Return the node's median CPU seconds for each way of reading a finished job's log."""
+@contextmanager
+def stored_log(data: Path, python: Path, lines: int) -> Iterator[dict[str, Callable[[], float]]]:
+    """Yield each way of reading a finished job's log. Each returns the node's CPU seconds."""
     node = NodeProcess(data)
     node.use_python(python)
     try:
@@ -118,7 +120,7 @@ def stored_log_costs(data: Path, python: Path, lines: int) -> dict[str, float]:
             "a search from the end": partial(_search_backwards, node, job_id),
             "a search from the start": partial(_search_forwards, node, job_id),
         }
-        return {name: _median_cpu_s(node, way) for name, way in ways.items()}
+        yield {name: partial(_cpu_s, node, way) for name, way in ways.items()}
     finally:
         node.end()
 
@@ -139,13 +141,10 @@ def _search_forwards(node: NodeProcess, job_id: str) -> None:
     assert [item["seq"] for page in pages for item in page["items"]] == [7]
 
 
-def _median_cpu_s(node: NodeProcess, action: Callable[[], None]) -> float:
-    costs = []
-    for _ in range(_ROUNDS):
-        before = cpu_s([node.pid])
-        action()
-        costs.append(cpu_s([node.pid]) - before)
-    return statistics.median(costs)
+def _cpu_s(node: NodeProcess, action: Callable[[], None]) -> float:
+    before = cpu_s([node.pid])
+    action()
+    return cpu_s([node.pid]) - before
 
 
 def measure_stored(report: Report, data: Path, lines: int, against: Path | None) -> None:
@@ -153,9 +152,15 @@ def measure_stored(report: Report, data: Path, lines: int, against: Path | None)
     pythons = {"this": Path(sys.executable)}
     if against:
         pythons["other"] = install(against.resolve(), "old")
-    for side, python in pythons.items():
-        for way, cost_s in stored_log_costs(data / side, python, lines).items():
-            report.add(f"{side} checkout, node's CPU for {way}", cost_s, "s")
+    with ExitStack() as stack:
+        sides = {
+            side: stack.enter_context(stored_log(data / side, python, lines))
+            for side, python in pythons.items()
+        }
+        for way in sides["this"]:  # the nodes take turns, so that noise affects them alike
+            rounds = [[ways[way]() for ways in sides.values()] for _ in range(_ROUNDS)]
+            for side, costs in zip(sides, zip(*rounds, strict=True), strict=True):
+                report.add(f"{side} checkout, node's CPU for {way}", statistics.median(costs), "s")
 
 
 def main() -> None:
