@@ -312,7 +312,9 @@ class Applied:
         if is_named(owner) and not self.name:
             # Without the set's name, a file may replace its definition, but it prunes nothing.
             return bool(self.names[name_of(id_)]) and self.mark(id_).file in self._read
-        return self._covers(self.mark(id_)) and not self._is_of_predecessor(id_)
+        # Judging a mark looks at the disk, so the marks of unrelated sets are skipped.
+        may_be_own = owner in self._own_sets or bool(self._recursed)
+        return may_be_own and self._covers(self.mark(id_)) and not self._is_of_predecessor(id_)
 
     def _is_of_predecessor(self, id_: str) -> bool:
         """Return whether an object is of another project that was checked out in its folder."""
