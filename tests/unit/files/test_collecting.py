@@ -186,7 +186,7 @@ def test_the_sidecar_of_a_pod_makes_the_job_s_files_readable(top):
         return subprocess.run(command, input=given, user=user, capture_output=True, check=True)
 
     run("list")
-    archive = run("pack", "4", given=b"out\n").stdout
+    archive = run("pack", "4", "/jobd/work", given=b"out\n").stdout
     kept, skipped = from_archive(top, lambda path: path.write_bytes(archive))
     assert (sorted(kept), skipped) == (["out/listed/a", "out/lock", "out/shut/a", "out/w"], [])
 
