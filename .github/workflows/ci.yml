@@ -24,7 +24,9 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - run: JOBD_REQUIRE=shellcheck scripts/check # the runner's image has ShellCheck
+      - run: scripts/check
+        env:
+          JOBD_REQUIRE: shellcheck # the runner's image has it
 
   test:
     strategy:
