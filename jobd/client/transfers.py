@@ -123,7 +123,7 @@ class SetUploads:
     def send_set(self, digest: str, bundle: bytes, times: str) -> Mapping[str, Any]:
         """Like `put_set`, with chunks that the node may lack. `times` names one of the chunks."""
         with suppress(Conflict, NotFound):  # the pin has expired, or the node awaits its upgrade
-            return dict(self._call(Ops.send_file_set(digest, body=bundle, times=times or None)))
+            return self._call(Ops.send_file_set(digest, body=bundle, times=times or None))
         return self.put_set(digest)
 
     def put_set(self, digest: str) -> Mapping[str, Any]:

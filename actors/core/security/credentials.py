@@ -39,13 +39,20 @@ _LONG_KEY: Final = r"[\w+/=-]{32,}"
 
 
 def credentials_in(variables: Mapping[str, str]) -> set[str]:
-    """Return the credentials among a job's variables. Those of JobD itself hold none."""
+    """Return the credentials among a job's variables."""
     return {
         credential
         for name, value in variables.items()
-        if not (name.startswith("JOBD_") or name in _IDS) or name == "JOBD_TOKEN"
+        if _may_hold_one(name)
         for credential in _credentials(name, value.strip())
     }
+
+
+def _may_hold_one(name: str) -> bool:
+    """Of the variables that JobD itself sets, only the token is a credential."""
+    if name == "JOBD_TOKEN":
+        return True
+    return not name.startswith("JOBD_") and name not in _IDS
 
 
 def keys_in_json(text: str) -> set[str]:

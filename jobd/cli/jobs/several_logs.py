@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from jobd.client.json_views import JobDetailJson, LogPageJson
 
 
-JOBS_AT_ONCE: Final = 48  # a run's 1,000 steps then take about ten times as long as one
+JOBS_AT_ONCE: Final = 48  # each needs a few small requests, and a run may have 1,000
 _AHEAD_BYTES: Final = 256 * 1024  # of a job's log that wait in memory for their turn
 
 
