@@ -39,6 +39,11 @@ class Named(NamedTuple):
         """Return the folder from which you have sent a job of the name, or an empty text."""
         return sent_from(job, [*self.jobs, *self.others])
 
+    def other_project(self, job: JobJson) -> str:
+        """Return a job's folder, unless the job belongs to the current folder or one above it."""
+        senders = _senders(job, [*self.jobs, *self.others])
+        return "" if _nearest(senders, real_paths((".",))) else self.sent_from(job)
+
 
 def filters_for(name: str) -> dict[str, Any]:
     """Return the filters that find the jobs with a name, or with a display name."""
@@ -184,6 +189,12 @@ def jobs_of_sweep(job: JobJson, name: str) -> Flow[list[JobJson]]:
 
 def _repeated_by(jobs: list[JobJson]) -> set[str | None]:
     return {job["retry_of"] for job in jobs} | {job["cause"]["id"] for job in jobs if job["cause"]}
+
+
+def without_retried(jobs: list[JobJson]) -> list[JobJson]:
+    """Leave out the jobs that others among them have repeated or resumed."""
+    retried = {job["retry_of"] for job in jobs}
+    return [job for job in jobs if job["id"] not in retried]
 
 
 def without_namesake_steps(

@@ -34,12 +34,18 @@ class JobHandle:
     """
 
     def __init__(
-        self, client: Client, job_id: str, name: str = "", job_names: Sequence[str] = ()
+        self,
+        client: Client,
+        job_id: str,
+        name: str = "",
+        job_names: Sequence[str] = (),
+        other_project: str = "",
     ) -> None:
         self.id = job_id
         self._client = client
         self._name = name
         self._job_names = list(job_names)
+        self._other_project = other_project
 
     def __repr__(self) -> str:
         return fields(self.get())
@@ -81,6 +87,8 @@ class JobHandle:
     def retry(self) -> JobHandle:
         """Run it again, as a new job."""
         self._check_only(_ENDED)
+        if self._other_project:
+            raise _in_doubt(f"{self._name!r} means a job from {self._other_project}")
         return JobHandle(self._client, self._client.retry(self).id)
 
     def delete(self) -> None:
@@ -92,14 +100,26 @@ class JobHandle:
         """Raise InvalidInput when another job of the name may be meant, one in these states."""
         if not self._name:
             return
-        found = self._client.list_jobs(
+        listed = self._client.list_jobs(
             name=self._job_names, state=states, consistency="linearizable"
         )
+        found = _without_retried(listed) if states == _ENDED else listed
         if others := [job.id for job in islice(found, _SHOWN) if job.id != self.id]:
-            raise InvalidInput(
-                f"{self._name!r} may also mean {', '.join(others)}; nothing was done",
-                remedy="Use the job's id instead of its name.",
-            )
+            raise _in_doubt(f"{self._name!r} may also mean {', '.join(others)}")
+
+
+def _without_retried(newest_first: Iterable[JobView]) -> Iterator[JobView]:
+    retried = set()
+    for job in newest_first:
+        if job.id not in retried:
+            yield job
+        retried.add(job.retry_of)
+
+
+def _in_doubt(cause: str) -> InvalidInput:
+    return InvalidInput(
+        f"{cause}; nothing was done", remedy="Use the job's id instead of its name."
+    )
 
 
 class _JobTable(Table[JobView]):
@@ -141,7 +161,9 @@ class Jobs:
             job = named.jobs[0]
             if surprise := surprise_in(reference, named, job):
                 note(f"{reference} means job {job['id']} {surprise}")
-            return JobHandle(self._client, job["id"], reference, named.names)
+            return JobHandle(
+                self._client, job["id"], reference, named.names, named.other_project(job)
+            )
         if found := self._client.run(id_with_part("job", reference)):
             return JobHandle(self._client, found)
         raise NotFound(f"no job has the id or the name {reference!r}")

@@ -18,8 +18,10 @@ from jobd.cli.base.job_results import check_artifacts, check_no_better_job, has_
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.namesakes import missing_job_remedy, peek
 from jobd.cli.base.output import note, warn
+from jobd.cli.base.questions import confirm_or_refuse
 from jobd.cli.base.remarks import is_watched, remark
 from jobd.cli.base.resumed_job import jobs_to_resume, warn_of_unfinished
+from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import LISTED, STATES, Session, only_of
 from jobd.client.job_names import (
     Named,
@@ -91,6 +93,8 @@ def look_up(
             exit_code=NOT_FOUND,
         )
     job = _chosen(session, reference, need, places, named)
+    if need.refuses and need.ended:
+        confirm_retry(session, reference, named, job)
     _say_choice(session, reference, need, places, named, job)
     if need.usage:
         check_artifacts(session.client, named.jobs, need.usage, may_run=need != FROM_JOB)
@@ -101,6 +105,16 @@ def look_up(
             note(f"jobctl: resuming job {job['id']}")
         warn_of_unfinished(session.client, named.jobs, job)
     return session.remember(job)
+
+
+def confirm_retry(session: Session, name: str, named: Named, job: JobJson) -> None:
+    """Ask before a name repeats the work of another project. Raises Failure, Abort."""
+    folder = named.other_project(job)
+    if not folder or job["state"] not in STATES["job", True]:  # the node refuses an unfinished job
+        return
+    doubt = f"the finished job named {name} was sent from {folder}, so it may be another project's"
+    remedy = f"If you mean that job, run `jobctl retry {hinted_id(session.client, job['id'])}`."
+    confirm_or_refuse(doubt, "Retry it anyway?", remedy)
 
 
 def with_sweep(session: Session, name: str, job_id: str) -> list[str]:

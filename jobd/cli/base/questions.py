@@ -1,4 +1,4 @@
-"""Ask whose version of a file a job gets, or take the answer from `--use`."""
+"""Ask in case of doubt, such as whose version of a file a job gets, which `--use` can answer."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from jobd.cli.base.drawing.words import capitalized
+from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.output import is_attended
 from jobd.cli.base.session import Session
 
@@ -14,6 +15,13 @@ if TYPE_CHECKING:
     from jobd.files.answers import Answers, Question, Side
 
 _SIDES: Final = ("mine", "theirs")
+
+
+def confirm_or_refuse(doubt: str, question: str, remedy: str) -> None:
+    """Ask on a terminal, and refuse elsewhere. Raises Failure, Abort."""
+    if not is_attended():
+        raise Failure(doubt, remedy=remedy, exit_code=USAGE)
+    click.confirm(f"{capitalized(doubt)}. {question}", abort=True, err=True)
 
 
 def _parsed(

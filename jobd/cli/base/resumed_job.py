@@ -6,14 +6,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import click
-
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client
-from jobd.cli.base.drawing.words import capitalized
 from jobd.cli.base.ending import shown_id
-from jobd.cli.base.failure import USAGE, Failure
-from jobd.cli.base.output import is_attended, note, warn
+from jobd.cli.base.output import note, warn
+from jobd.cli.base.questions import confirm_or_refuse
 from jobd.cli.base.screen_reads import hinted_id
 from jobd.cli.base.session import STATES
 from jobd.client.endpoints import Ops
@@ -50,13 +47,11 @@ def _confirm_foreign(client: Client, job: JobJson) -> None:
         f"the newest job of that name was sent from {folder_of(job)}, so its checkpoint may be "
         "another project's"
     )
-    if not is_attended():
-        remedy = (
-            f"If you mean that job, use `--resume {hinted_id(client, job['id'])}`.\n"
-            "To start from scratch, leave out --resume."
-        )
-        raise Failure(fact, remedy=remedy, exit_code=USAGE)
-    click.confirm(f"{capitalized(fact)}. Resume it anyway?", abort=True, err=True)
+    remedy = (
+        f"If you mean that job, use `--resume {hinted_id(client, job['id'])}`.\n"
+        "To start from scratch, leave out --resume."
+    )
+    confirm_or_refuse(fact, "Resume it anyway?", remedy)
 
 
 def warn_of_unfinished(client: Client, jobs: list[JobJson], resumed: JobJson) -> None:

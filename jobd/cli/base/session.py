@@ -23,7 +23,7 @@ from jobd.cli.base.client import Client
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure, of_error
 from jobd.cli.base.output import items_of, note
 from jobd.client.endpoints import Ops, endpoint_named
-from jobd.client.job_names import without_namesake_steps
+from jobd.client.job_names import without_namesake_steps, without_retried
 from jobd.client.short_ids import id_with_end, id_with_part
 from jobd.discovery.choice import Given, discover
 
@@ -172,13 +172,14 @@ class Session:
         listed = endpoint_named(f"list_{noun}s")(state=states, limit=LISTED, **filters)
         page = self.current.call(listed)
         found = page["items"]
+        rivals = without_retried if noun == "job" and ended else list
         # The page after a partial one waits for the history, which may have a second match.
-        while len(found) < 2 and page["next_cursor"]:
+        while len(rivals(found)) < 2 and page["next_cursor"]:
             page = self.current.call(listed.with_query(cursor=page["next_cursor"]))
             found += page["items"]
         if noun == "job":
             found = self.client.run(without_namesake_steps(found, name, states))
-        return only_of(self.client, noun, found, ended, f"are named {name!r}")
+        return only_of(self.client, noun, rivals(found), ended, f"are named {name!r}")
 
     def id_at(self, kind: str, path: str, find_run: Callable[[str], str]) -> str:
         """Return the id of the job or the run at a path. Raises Failure for the other kind."""

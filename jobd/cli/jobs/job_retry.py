@@ -45,7 +45,8 @@ def retry(
     """Run a finished job again as a new job.
 
     The name of a schedule or a saved job means its newest finished job. You can give another name
-    if exactly one finished job has it. If there are several, they are listed and nothing is run.
+    if exactly one finished job has it, not counting those that you have already retried. If there
+    are several, they are listed and nothing is run. For another folder's job, JobD asks first.
 
     ARGS, after `--`, replace the job's arguments, or a container's `command`.
 

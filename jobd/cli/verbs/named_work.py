@@ -14,7 +14,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from actors import limits
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, Failure
-from jobd.cli.base.job_lookup import FINISHED, NEWEST, UNFINISHED, WHOLE_SWEEP, Need, surprise_in
+from jobd.cli.base.job_lookup import (
+    FINISHED,
+    NEWEST,
+    UNFINISHED,
+    WHOLE_SWEEP,
+    Need,
+    confirm_retry,
+    surprise_in,
+)
 from jobd.cli.base.namesakes import how_to_stop, mention_definition
 from jobd.cli.base.output import note
 from jobd.cli.base.remarks import is_watched
@@ -23,7 +31,7 @@ from jobd.cli.base.session import LISTED, STATES, Session, Target, only_of
 from jobd.cli.verbs.definitions import ambiguous
 from jobd.cli.verbs.started import Started, created_at, listed_work
 from jobd.client.definition_names import Definition, joined_with_trigger
-from jobd.client.job_names import Named, jobs_named
+from jobd.client.job_names import Named, jobs_named, without_retried
 
 if TYPE_CHECKING:
     from jobd.client.json_views import JobJson, RunJson
@@ -161,12 +169,15 @@ class NamedWork:
         """Return the newest job to read, or the only job to change. Raises Failure."""
         if self._ended is None:
             return self._newest(jobs)
-        fitting = [job for job in jobs if job["state"] in STATES["job", self._ended]]
+        states = STATES["job", self._ended]
+        fitting = without_retried([job for job in jobs if job["state"] in states])
         what = f"are named {self._name!r}"
         only = only_of(self._client, "job", fitting[:LISTED], self._ended, what)
         return only and self._newest([only])
 
     def _separate_job(self, job: JobJson, definition: Definition) -> Target:
+        if self._ended:
+            confirm_retry(self._session, self._name, self._named, job)
         surprise = surprise_in(self._name, self._named, job, need_of(self._verb))
         self._note(f"job/{job['id']}", definition.id, surprise)
         return Target("job", self._session.remember(job), definition=definition.id)

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
+from jobd.cli.base.session import LISTED
+from jobd.client import Client
+from jobd.repl.job import Jobs
 from tests.support.jobctl import InProcess
 from tests.unit.http.facade import Facade
 from tests.unit.http.jobs import forget
@@ -64,6 +68,26 @@ def test_of_several_none_is_deleted_or_tried_again(
     assert jobctl("job", "get", "same", "-o", "name").text == f"job/{ids[1]}\n"
     served.node.clock.time_ms += 60_000
     jobctl("job", verb, ids[0], code=0)
+
+
+@pytest.mark.slow
+def test_a_retry_takes_the_place_of_its_job(served: Facade, jobctl: InProcess) -> None:
+    def retry(reference: str) -> str:
+        served.node.clock.time_ms += 1000
+        job_id = jobctl("retry", reference, code=0).text.strip()
+        served.do(served.node.run, job_id)
+        return job_id
+
+    other, newest = _make(served, jobctl, ended=True), _make(served, jobctl, ended=True)
+    for _ in range(LISTED):
+        newest = retry(newest)
+    listed = jobctl("retry", "same", code=64).err
+    assert re.findall(r"job/(\w+)", listed) == [newest, other]
+    jobctl("job", "delete", other, code=0)
+    assert served.api("GET", f"/jobs/{retry('same')}").json["retry_of"] == newest
+    jobctl("job", "delete", "same", code=64)
+    with Client(served.url, token=served.token) as client:
+        Jobs(client)["same"].retry()
 
 
 def test_delete_takes_no_older_job_for_one_that_runs(served: Facade, jobctl: InProcess) -> None:

@@ -15,11 +15,14 @@ import yaml
 from actors import limits
 from actors.core.files.references import drop, expire
 from actors.core.store.txn import Txn
+from actors.errors import InvalidInput
 from actors.model import keys
 from actors.model.codec import SCHEMA, encode
 from actors.model.level import Level
 from actors.model.origin import Origin
 from jobd.api.base.origin_header import ORIGIN_HEADER, origin_headers, read_origin
+from jobd.client import Client
+from jobd.repl.job import Jobs
 from tests.unit.cli.jobs import spec_of
 from tests.unit.files.local_files import write
 from tests.unit.files.repositories import commit, git, needs_git, repository
@@ -244,7 +247,7 @@ def test_a_malformed_origin_is_rejected(served, text):
 @pytest.mark.slow
 def test_at_a_terminal_another_folders_job_is_resumed_only_on_request(jobctl, run, monkeypatch):
     run("dogs", "--name j --resumable --send . make")
-    monkeypatch.setattr("jobd.cli.base.resumed_job.is_attended", lambda: True)
+    monkeypatch.setattr("jobd.cli.base.questions.is_attended", lambda: True)
     monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
     os.chdir("../cats")
     refused = jobctl("run", "-d", "--resume", "j", "--send", ".")
@@ -253,3 +256,29 @@ def test_at_a_terminal_another_folders_job_is_resumed_only_on_request(jobctl, ru
         True,
         False,
     )
+
+
+def test_a_retry_takes_another_folders_job_only_on_request(served, jobctl, run, monkeypatch):
+    job_id, _ = run("dogs", "--name j --send . make")
+    os.chdir("../cats")
+    refusal = jobctl("retry", "j", code=64).err
+    assert "/dogs" in refusal.splitlines()[0] and f"`jobctl retry {job_id}`" in refusal
+    with (
+        Client(served.url, token=served.token) as client,
+        pytest.raises(InvalidInput, match="dogs"),
+    ):
+        Jobs(client)["j"].retry()
+    monkeypatch.setattr("jobd.cli.base.questions.is_attended", lambda: True)
+    for answer, count in (("n", 1), ("y", 2)):
+        monkeypatch.setattr("sys.stdin", io.StringIO(f"{answer}\n"))
+        assert "Retry it anyway?" in jobctl("retry", "j").err
+        assert len(served.api("GET", "/jobs").json["items"]) == count
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("sent_in", "here"), [("dogs", "dogs/model"), ("cats", "cats")])
+def test_a_retry_asks_nothing_within_the_jobs_project(jobctl, run, tmp_path, sent_in, here):
+    write(tmp_path, {"dogs/job.json": json.dumps(JOB), "dogs/model/weights": ""})
+    run(sent_in, "-f ../dogs/job.json")
+    os.chdir(tmp_path / here)
+    jobctl("retry", "j", code=0)

@@ -54,6 +54,7 @@ class Work(NamedTuple):
     has_checkpoint: bool = False
     sweep: int = 0
     values: str = ""
+    retry_of: str | None = None
 
     @property
     def has_results(self):
@@ -315,6 +316,7 @@ class Desk:
             is_saved = bool(code) and job_id not in self._has_files and self.case.keeps_files
             is_saved |= self._is_resume(job_id)
             work = Work(job_id, job["name"], by, folder, code, has_files, is_saved)
+            work = work._replace(retry_of=job["retry_of"])
             if value := job["labels"].get("sweep.n"):
                 work = work._replace(sweep=sweep, values=f"n={value}")
             self.jobs.append(work)

@@ -76,6 +76,7 @@ CASES += [
         ("sweep", "start"),
         ("namesake step", "webhook"),
         ("script", "map"),
+        ("two projects", "step"),
     )
 ]
 
@@ -149,10 +150,15 @@ def check_change(desk, line, jobs, answer):
         fitting = own[:1]
     elif line in VERBS and desk.definition:
         fitting = of_definition(desk, need, fitting)
+    if need == "the finished job":
+        fitting = [job for job in fitting if all(job.id != other.retry_of for other in fitting)]
+    job = next((job for job in fitting if job in jobs), jobs[0])
     if len(fitting) > 1 or (line == "job delete" and desk.definition):
         assert (answer.code, answer.changes) == (64, [])
+    elif need == "the finished job" and job in fitting and job.folder == ELSEWHERE:
+        check_refusal(answer, job)
     else:
-        assert answer.taken == next((job for job in fitting if job in jobs), jobs[0]).id
+        assert answer.taken == job.id
 
 
 def of_definition(desk, need, fitting):
