@@ -34,12 +34,15 @@ def end_run(client: Client, ended: RunDetailJson) -> int:
     id_ = ended["id"]
     ending = _ending("run", ended["pipeline"], id_, ended)
     if ended["state"] == "failed" and _failed_step(ended):
-        if not would_fail_again(ended):
-            choices = retry_choices(ended, hinted_id(client, id_), "To run the failed steps again")
+        with suppress(JobdError), without_waiting():  # the exit code matters more
+            excerpt, hint = _explanation(client, ended, ended["pipeline"])
+            ending = ending._replace(excerpt=excerpt, facts=[hint])
+        # After the edit that a hint asks for, the run will be outdated.
+        run = {**ended, "outdated": True} if any(ending.facts) else ended
+        if not would_fail_again(run):
+            choices = retry_choices(run, hinted_id(client, id_), "To run the failed steps again")
             first, *others = (Advice(f"{purpose}:", command) for purpose, command in choices)
             ending = ending._replace(step=first, other_steps=others)
-        with suppress(JobdError), without_waiting():  # the exit code matters more
-            ending = ending._replace(excerpt=_failure_lines(client, ended, ended["pipeline"]))
     write_ending(ending)
     return _exit_code(ended)
 
@@ -77,18 +80,23 @@ def _failed_step(run: RunDetailJson) -> StepJson | None:
     return min(failed, key=lambda step: step["finished_at"] or "", default=None)
 
 
-def _failure_lines(client: Client, run: RunDetailJson, path: str) -> list[str]:
-    """Return the end of the failed step's log, even from a sub-pipeline or an item of a map."""
+def _explanation(client: Client, run: RunDetailJson, path: str) -> tuple[list[str], str]:
+    """Return the end of the failed step's log and a hint, even from a sub-pipeline or a map."""
+    from jobd.cli.jobs.advice.missing_artifact import missing_artifact_hint
+
     if (step := _failed_step(run)) is None:
-        return []
+        return [], ""
     if step["kind"] == "pipeline":
         for child in client.call(Ops.list_runs(of_run=run["id"], state=["failed"]))["items"]:
             if child["of_step"] == step["name"]:
                 inner = client.call(Ops.get_run(child["id"]))
-                return _failure_lines(client, inner, f"{path}/{step['name']}")
+                return _explanation(client, inner, f"{path}/{step['name']}")
     for job in client.call(Ops.list_jobs(run=run["id"], state=["failed"]))["items"]:
         if (job["step"] or "").partition("/")[0] == step["name"]:
-            lines = log_excerpt(client, client.call(Ops.get_job(job["id"])))
+            detail = client.call(Ops.get_job(job["id"]))
+            if not (lines := log_excerpt(client, detail)):
+                break
             title = f"The last lines of {path}/{job['step']} ({shown_id(job['id'])}):"
-            return [dim(title, err=True), *lines] if lines else []
-    return []
+            hint = missing_artifact_hint(client, run, detail, "\n".join(lines))
+            return [dim(title, err=True), *lines], hint
+    return [], ""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -183,6 +184,27 @@ def test_the_log_of_a_failed_item_in_a_sub_pipeline_reaches_a_pipe_too(node, tmp
     jobctl("apply", "-f", "nested.yaml", code=0)
     said = jobctl("start", "outer", "--wait", code=1).err
     assert re.search("The last lines of outer/call/part/0 .*\n  broken\n", said), said
+
+
+def test_a_step_that_lacks_an_artifact_gets_the_edit_that_works(node, tmp_path):
+    jobctl = Jobctl(node.data, tmp_path)
+
+    def apply(**count):
+        find = {"shell": "mkdir out; echo 2 > out/primes", "artifacts": ["out"]}
+        steps = {"find": find, "count": {"needs": ["find"], "shell": "wc ./out/primes"} | count}
+        (tmp_path / "primes.json").write_text(json.dumps({"name": "primes", "jobs": steps}))
+        jobctl("apply", "-f", "primes.json", code=0)
+
+    elsewhere = {"files": [{"step": "find", "target": "in"}]}
+    for count in ({"shell": "wc out/other"}, {"cwd": str(tmp_path)}, elsewhere):
+        apply(**count)
+        assert "artifact" not in jobctl("start", "primes", "--wait", code=1).err
+    apply()
+    said = jobctl("start", "primes", "--wait", code=1).err
+    assert "out/primes is an artifact of the step find" in said, said
+    assert "Add `files: [{step: find}]` to count" in said
+    apply(files=[{"step": "find"}])
+    jobctl(*said.splitlines()[-1].split()[1:], "--wait", code=0)
 
 
 def test_a_narrow_token_gets_the_full_id_and_the_missing_scope(terminal, node, folder):
