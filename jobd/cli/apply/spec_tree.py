@@ -6,9 +6,7 @@ import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, NamedTuple
-
-import click
+from typing import NamedTuple
 
 from actors import limits
 from actors.errors import InvalidSpec, TooLarge
@@ -21,14 +19,6 @@ from jobd.cli.base.output import note, warn
 from jobd.cli.specs.documents import Document, divide, files_of, id_of, read_documents, values_of
 from jobd.files.local_paths import has_project, jobs_in, local_build, map_sources
 from jobd.files.sizes import some_of
-
-recursive_option: Final = click.option(
-    "-R",
-    "--recursive",
-    is_flag=True,
-    help="Include subfolders, except for hidden and ignored folders, `node_modules`, and folders "
-    "that a spec sends to its job.",
-)
 
 
 class SpecTree(NamedTuple):
