@@ -158,8 +158,6 @@ def _complete(path: Path, requirements: list[str]) -> None:
     if is_held(path):  # a running job must keep its packages
         request = request._replace(constraints=pins_of(installed_versions([path])))
     retry_declared(request, _settings())
-    if not (path / "bin/pip").exists():  # an earlier release has failed to install it
-        _add_pip(path)
     _record(path)
     if not (path / skipped.DEPENDENCIES).exists():
         _finish(path)
