@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from actors.core.text.amounts import first_few
 from actors.core.text.sizes import size_text
@@ -24,7 +24,9 @@ from jobd.client.work_notices import shown_notices
 from jobd.files.sizes import files_text
 
 if TYPE_CHECKING:
-    from jobd.client.json_views import JobDetailJson, JobJson, LeftFilesJson
+    from jobd.client.json_views import JobDetailJson, LeftFilesJson
+
+_EXAMPLES: Final = 3  # of the paths that the tasks of a fan-out have left
 
 
 def left_files_fact(job: JobDetailJson) -> str:
@@ -35,8 +37,8 @@ def left_files_fact(job: JobDetailJson) -> str:
         return f"It saved {_paths(places[0])}."
     if _is_plain_success(job):  # if the files are worth downloading, the advice names them
         return ""
-    kept = "; ".join(map(_description, places))
-    return f"The job's node keeps {kept}." if kept else ""
+    kept = "; ".join(map(_description, _groups(places)))
+    return f"The {_keeper(places)} {kept}." if kept else ""
 
 
 def left_files_advice(client: Client, job: JobDetailJson) -> Advice | None:
@@ -46,9 +48,9 @@ def left_files_advice(client: Client, job: JobDetailJson) -> Advice | None:
     if job["state"] == "succeeded" and _has_only_checkpoints(job):
         return None
     job_id = hinted_id(client, job["id"])
-    if len(places) > 1:
+    if len(_groups(places)) > 1:
         return Advice("To see how to download them:", jobctl_line("get", job_id))
-    command = f"jobctl job download {job_id} {_flags(job, places[0])}"
+    command = f"jobctl job download {job_id} {_flags(job, places)}"
     if _is_plain_success(job):
         deadline = f" by {when(places[0]['expires_at'])}" if places[0]["expires_at"] else ""
         lead = needing_run_scope(client, f"To download {_paths(places[0])}{deadline}")
@@ -72,24 +74,53 @@ def _has_only_checkpoints(job: JobDetailJson) -> bool:
     return has_lasting_folder(spec) or places <= {"checkpoint"}
 
 
-def _flags(job: JobJson, left: LeftFilesJson) -> str:
+def _groups(places: Sequence[LeftFilesJson]) -> list[list[LeftFilesJson]]:
+    """Join the tasks of a fan-out whose files one command downloads."""
+    groups: dict[tuple[str, int], list[LeftFilesJson]] = {}
+    for left in places:
+        attempt = left["attempt"] if left["place"] == "folder" else 0
+        groups.setdefault((left["place"], attempt), []).append(left)
+    return list(groups.values())
+
+
+def _flags(job: JobDetailJson, group: Sequence[LeftFilesJson]) -> str:
+    left = group[0]
     flags = f"--{left['place']}"
-    if job["tasks"] > 1:
+    alike = [other for other in job["left_files"] if other["place"] == left["place"]]
+    if len(group) == len(alike) > 1:
+        return flags  # only the first tasks are listed, and the others may have had more attempts
+    if job["tasks"] > 1 and len(group) == 1:
         flags += f" --task {left['task']}"
     if left["place"] == "folder" and (job["tasks"] > 1 or left["attempt"] != job["attempt"]):
         flags += f" --attempt {left['attempt']}"
     return flags
 
 
-def _description(left: LeftFilesJson) -> str:
-    amount = files_text(left["files"], left["size_bytes"])
-    until = f" until {_time(left['expires_at'])}" if left["expires_at"] else ""
-    longer = ", and then while there is room" if left.get("stays_longer") else ""
-    return f"{amount}{until}{longer}: {_paths(left)}"
+def _keeper(places: Sequence[LeftFilesJson]) -> str:
+    nodes = {left["node"] for left in places}
+    return "job's nodes keep" if len(nodes) > 1 else "job's node keeps"
+
+
+def _description(group: Sequence[LeftFilesJson]) -> str:
+    first = min(group, key=lambda left: (not left["expires_at"], left["expires_at"]))
+    until = f" until {_time(first['expires_at'])}" if first["expires_at"] else ""
+    longer = ", and then while there is room" if first.get("stays_longer") else ""
+    if len(group) == 1:
+        return f"{files_text(first['files'], first['size_bytes'])}{until}{longer}: {_paths(first)}"
+    examples = ", ".join(map(_printable, _all_paths(group)[:_EXAMPLES]))
+    return f"the files of its tasks (such as {examples}){until}{longer}"
+
+
+def _all_paths(group: Sequence[LeftFilesJson]) -> list[str]:
+    return list(dict.fromkeys(path for left in group for path in left["paths"]))
+
+
+def _printable(path: str) -> str:
+    return path if path.isprintable() else repr(path)
 
 
 def _paths(left: LeftFilesJson) -> str:
-    paths = [path if path.isprintable() else repr(path) for path in left["paths"]]
+    paths = list(map(_printable, left["paths"]))
     return first_few(paths, len(paths), left["files"])
 
 
@@ -99,13 +130,13 @@ def _time(stamp: str) -> str:
 
 def note_left_files(client: Client, job: JobDetailJson) -> None:
     """Name the files that only a job's nodes have, and the caches that those didn't keep."""
-    for left in job.get("left_files", ()):
-        flags = _flags(job, left)
+    for group in _groups(job.get("left_files", ())):
+        flags = _flags(job, group)
         note(
-            f"jobctl: the job's node keeps {_description(left)}",
+            f"jobctl: the {_keeper(group)} {_description(group)}",
             f"  jobctl job download {hinted_id(client, job['id'])} {flags}",
         )
-        mention_tensorboard(job["id"], f" {flags}", left["paths"])
+        mention_tensorboard(job["id"], f" {flags}", _all_paths(group))
     if _may_have_unrecorded_folder(job):
         mention_folder(client, job["id"])
     if caches := job.get("skipped_caches"):

@@ -85,6 +85,16 @@ def test_the_failed_tasks_of_a_fan_out_download_into_numbered_folders(node, tmp_
     assert f"job files {job_id} --folder --task 1" in hint  # task 0 has no folder
 
 
+def test_the_files_of_a_fan_out_get_one_sentence_and_one_command(node, tmp_path):
+    jobctl = Laptop(node, tmp_path)
+    ran = jobctl("run", "--tasks", "3", "--resumable", "echo >part-$JOBD_TASK_INDEX", code=0)
+    for said in (ran.err, jobctl("get", "echo", code=0).err):
+        assert said.count(" until ") == said.count("jobctl job download") == 1, said
+        assert all(f"part-{task}" in said for task in range(3))
+    jobctl(*said.splitlines()[-1].split()[1:], code=0)
+    assert sorted(tmp_path.glob("*/*")) == [tmp_path / f"{task}/part-{task}" for task in range(3)]
+
+
 def test_quick_failures_leave_the_models_of_long_trainings_alone(tmp_path):
     node = NodeProcess(tmp_path / "data").lower(COSTLY_WORK_S=3, KEPT_FOLDERS=1)
     try:

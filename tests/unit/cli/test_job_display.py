@@ -117,6 +117,7 @@ def test_an_unknown_cpu_time_is_not_shown_as_zero(served, jobctl):
 def test_only_a_success_leaves_its_files_to_the_advice_on_a_terminal(monkeypatch, state):
     monkeypatch.setattr("jobd.cli.jobs.left_files.is_watched", lambda: True)
     left = {"place": "folder", "paths": ["model"], "files": 1, "size_bytes": 1, "expires_at": None}
+    left |= {"node": "n1", "attempt": 1}
     spec = {"checkpoint": {"folder": True}}
     job = {"state": state, "spec": spec, "left_files": [left], "notices": []}
     assert ("model" in left_files_fact(job)) is (state == "failed")
