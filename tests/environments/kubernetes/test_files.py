@@ -79,15 +79,19 @@ def test_a_job_that_has_left_root_cannot_write_the_sidecars_files(holder, change
 
 def test_a_closed_container_costs_only_the_files_outside_the_folder(locked_out, changes_user):
     line = "echo | tee /data/lost >/jobd/work/model && sleep 5"
-    assert run(locked_out, "", container=changes_user(line)).code == 0, locked_out.logs
+    end = run(locked_out, "", container=changes_user(line), ignore=("files_left_in_pool",))
+    assert end.code == 0, locked_out.logs
     assert kept(locked_out) == {"model"}
     assert "lacks any files outside /jobd/work" in locked_out.notes[KEY][0]
 
 
-def test_a_job_is_stopped_if_its_artifacts_are_out_of_reach(locked_out, changes_user, tmp_path):
-    work = with_artifact(tmp_path, "/data/out")
-    end = run(locked_out, "", container=changes_user("sleep 600"), work=work)
-    assert (end.reason, "its artifacts would be lost" in end.detail) == ("spawn", True)
+@pytest.mark.parametrize("need", ["artifacts", "costly"])
+def test_a_job_is_stopped_if_its_files_are_out_of_reach(locked_out, changes_user, need, tmp_path):
+    fields = {"work": with_artifact(tmp_path, "/data/out"), "costly_after_ms": 60_000}
+    container = changes_user("echo >/jobd/work/model; sleep 30")
+    end = run(locked_out, "", container=container, **(fields if need == "artifacts" else {}))
+    assert (end.reason, "outside /jobd/work would be lost" in end.detail) == ("spawn", True)
+    assert need == "artifacts" or kept(locked_out) == {"model"}
 
 
 def test_a_quick_job_costs_no_search_for_other_files(holder, tmp_path, monkeypatch):

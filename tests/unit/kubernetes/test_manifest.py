@@ -11,7 +11,7 @@ import yaml
 from msgspec.structs import replace
 
 from actors.core.files.listing import FileEntry
-from actors.core.supervisor.launch import InPool, SecretValues, Work
+from actors.core.supervisor.launch import FolderTerms, InPool, SecretValues, Work
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.runners.job_supervisor.pools.kubernetes.holding import PERMISSIONS
 from actors.runners.job_supervisor.pools.kubernetes.manifest import (
@@ -278,6 +278,24 @@ def test_a_writable_volume_is_mounted_whole_even_if_it_has_one_file():
 )
 def test_the_sidecar_stays_if_there_are_files_to_fetch(fields, stays):
     assert ("always" in spec_of(**fields)["containers"][1]["command"]) is stays
+
+
+@pytest.mark.parametrize(
+    ("costly_after_ms", "fields", "is_stopped"),
+    [
+        (0, {}, True),
+        (0, {"ignore": ("files_left_in_pool",)}, False),
+        (60_000, {}, False),
+        (None, {"folder": "/job/files"}, True),
+    ],
+)
+def test_only_costly_work_is_stopped_if_its_container_is_closed(
+    costly_after_ms, fields, is_stopped
+):
+    terms = None if costly_after_ms is None else FolderTerms(costly_after_ms)
+    launch = replace(launch_of("true", **fields), pool=InPool(folder_terms=terms))
+    sidecar = pod_manifest(HOLDER, KubernetesSettings(), "job/0/1", launch)["spec"]["containers"][1]
+    assert ("enters" in sidecar["command"]) is is_stopped
 
 
 def test_only_the_outermost_matches_are_packed():

@@ -24,6 +24,7 @@ from actors.model.notice import Notice
 CTRL_C_KILL: Final = f"killed:{CTRL_C}"  # the `reason` of `Pool.kill` after Ctrl-C
 
 PROGRESS_STREAM: Final = 3  # the `stream` of `Events.wrote` for the output of an installation
+FILES_LEFT: Final = "files_left_in_pool"
 HAS_LAST_STATE: Final = "has-last-state"  # a file in the directory of an attempt that has ended
 
 
@@ -82,7 +83,7 @@ class End(NamedTuple):
 def left_behind(text: str) -> Notice:
     """Return the warning that some of an attempt's files can't be copied out of the pool."""
     remedy = "if you need these files, remove the cause and run the job again"
-    return Notice("files_left_in_pool", text, remedy)
+    return Notice(FILES_LEFT, text, remedy)
 
 
 class Events(Protocol):

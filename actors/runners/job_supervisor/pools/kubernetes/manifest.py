@@ -46,6 +46,7 @@ from actors.runners.job_supervisor.pools.kubernetes.pod import (
     WRITTEN_FILES_ANNOTATION,
     Pod,
 )
+from actors.runners.job_supervisor.pools.port import FILES_LEFT
 
 Json = dict[str, Any]
 
@@ -138,15 +139,17 @@ def pod_manifest(
     init = helper | _preparing(directory, waits, text)
     if not launch.cpu_milli and "resources" not in given.get(SIDECAR, {}):
         init = _merged(init, _LEAST_REQUEST)
-    guard = helper | _guarding(launch, directory, records=bool(redirected))
+    must_enter = directory.has_artifacts_outside or _is_costly_at_once(launch)
+    guard = helper | _guarding(launch, must_enter=must_enter, records=bool(redirected))
     if lenders:  # the job's container has just pulled, and must not run without its sidecar
         guard[_POLICY] = policy or "IfNotPresent"
     spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
     if programs.needs_installation(launch):
         spec["initContainers"].append(_installer(job))
     # A sidecar can enter only a container that still runs, and only a shell waits for it.
-    is_first = directory.has_artifacts_outside and not redirected
-    spec["containers"] = [guard, job] if is_first else [job | redirected, guard]
+    spec["containers"] = (
+        [guard, job] if must_enter and not redirected else [job | redirected, guard]
+    )
     remarks = {
         WRITTEN_FILES_ANNOTATION: "true",
         SIGNPOST_ANNOTATION: redirected and signpost,
@@ -451,16 +454,22 @@ def _preparing(directory: Directory, waits: str, redirect_script: str) -> Json:
     return {"name": INIT, "command": command} | ({"workingDir": start} if takes_code else {})
 
 
-def _guarding(launch: Launch, directory: Directory, *, records: bool) -> Json:
-    stays = ""
-    if launch.checkpoint or (launch.work and (launch.work.artifacts or launch.work.changes)):
-        stays = "outside" if directory.has_artifacts_outside else "always"
+def _is_costly_at_once(launch: Launch) -> bool:
+    """Return whether a job should rather not run than lose the files of its container."""
+    terms = launch.pool and launch.pool.folder_terms
+    is_costly = not terms.costly_after_ms if terms else bool(launch.folder)
+    return is_costly and FILES_LEFT not in launch.ignore
+
+
+def _guarding(launch: Launch, *, must_enter: bool, records: bool) -> Json:
+    stays = launch.checkpoint or (launch.work and (launch.work.artifacts or launch.work.changes))
+    flags = ("enters" if must_enter else "", "always" if stays else "")
     terms = launch.pool.folder_terms if launch.pool else None
     costly_s = terms.costly_after_ms // 1000 if terms else ""
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
     stopping = script.stopping(launch, launch.kill_grace_ms / 1000)
     sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
-    command = script.command("guard", stays, costly_s, timeout, *stopping, *sizes)
+    command = script.command("guard", *flags, costly_s, timeout, *stopping, *sizes)
     return {"name": SIDECAR, "command": _literal(command)}
 
 

@@ -28,9 +28,13 @@ from actors.runners.job_supervisor.pools.kubernetes.pod import (
     Phase,
     Pod,
 )
-from actors.runners.job_supervisor.pools.port import End
+from actors.runners.job_supervisor.pools.port import FILES_LEFT, End
 
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
+_CLOSED: Final = (
+    f"the job's files outside {WORK} would be lost, because its sidecar may not read its container; "
+    f"set the job's `user`, or write only in {WORK} and add `ignore: [{FILES_LEFT}]`"
+)
 _SIGNALLED: Final = 128
 _SIGNALS: Final = frozenset(signal.Signals)
 _BAD_PROGRAM: Final = re.compile(  # in the words of runc and of crun
@@ -212,8 +216,7 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
     if cause == "timeout":
         return end._replace(reason="timeout")
     if cause == "unreadable":
-        why = "its sidecar may not read the job's container, so its artifacts would be lost"
-        return End("spawn", f"{why}; write them in {WORK}, or set the job's `user`")
+        return End("spawn", _CLOSED)
     if cause:
         return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
     if ended.reason == "OOMKilled" and (ended.exit_code or LOST_PROCESS not in launch.ignore):
