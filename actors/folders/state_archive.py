@@ -12,7 +12,7 @@ import json
 import os
 import stat
 import tarfile
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -62,14 +62,14 @@ def local_target(target: str, folders: Mapping[str, Path]) -> str:
     return f"{folders[name]}{slash}{rest}" if is_inside else target
 
 
-def list_state(folders: Mapping[str, Path], left_out: Container[str]) -> list[StateFile]:
+def list_state(folders: Mapping[str, Path], skips: Callable[[str], bool]) -> list[StateFile]:
     """List folders under their names in the archive, each before its contents. Raises OSError."""
     found, todo = [], list(folders.items())
     while todo:
         name, source = todo.pop()
         with suppress(FileNotFoundError):  # a running job may delete files
             status, member = source.lstat(), tarfile.TarInfo(name)
-            if name in left_out or (kind := _TYPES.get(stat.S_IFMT(status.st_mode))) is None:
+            if skips(name) or (kind := _TYPES.get(stat.S_IFMT(status.st_mode))) is None:
                 continue
             member.type, member.mode, member.mtime = kind, status.st_mode & 0o777, status.st_mtime
             needed = 0o500 if member.isdir() else 0o400

@@ -74,21 +74,16 @@ class OtherFiles:
     ) -> None:
         self.note = carrier.note
         self._carrier = carrier
-        self._costly_after_s = costly_after_ms / 1000
+        self.costly_after_s = costly_after_ms / 1000
         self._given, self._artifacts = given, artifacts
         self._seen: Stamps = {}
         self._drafted: Stamps = {}
         self._copied: Stamps = {}
         self._reserved_bytes = 0
 
-    def is_wanted(self, ran_s: float, exit_code: int | None, has_unmatched: bool) -> bool:
-        """Return whether an ended job keeps its other files. A stopped job has no `exit_code`."""
-        may_have_typo = has_unmatched and exit_code is not None
-        return may_have_typo or ran_s >= self._costly_after_s
-
     async def copy_regularly(self, every_s: float) -> None:
         """Keep copying until this is cancelled. A quick job ends before the first look."""
-        await asyncio.sleep(self._costly_after_s)
+        await asyncio.sleep(self.costly_after_s)
         await copy_regularly(self, every_s, await_turn=self._await_turn)
 
     async def _await_turn(self) -> float:
@@ -136,8 +131,15 @@ class OtherFiles:
         await self._carrier.keep()
         self._copied = self._drafted
 
-    async def send_last(self, artifacts: Collection[str], *, has_succeeded: bool) -> LastCopy:
-        """Copy the files of an ended job, whose `artifacts` have returned from these paths."""
+    async def send_last(
+        self, artifacts: Collection[str], ran_s: float, code: int | None, *, has_unmatched: bool
+    ) -> LastCopy:
+        """Copy the files of an ended job, whose `artifacts` have returned from these paths.
+
+        A stopped job has no exit `code`. A quick job keeps its files only if a pattern has failed.
+        """
+        if ran_s < self.costly_after_s and (code is None or not has_unmatched):
+            return LastCopy()
         stamps: Stamps = {}
         try:
             stamps, caches = await asyncio.to_thread(self._sorted, await self._carrier.look())
@@ -145,7 +147,7 @@ class OtherFiles:
                 e: its for e, its in stamps.items() if not is_inside(artifacts, e[len(_TOP) :])
             }
             # After a failure, the next attempt's artifacts replace these, so they stay here too.
-            if has_succeeded or not others:
+            if code == 0 or not others:
                 stamps = others
             unfit: set[str] = set()
             if stamps or self._copied:

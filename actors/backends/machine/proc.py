@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import re
+from collections.abc import Iterator
 from typing import Final
 
 from actors.core.supervisor.attempt_mark import LEAST_MARK
@@ -11,6 +13,12 @@ PACKAGE_FOLDERS: Final = ("/site-packages/", "/dist-packages/")
 _LIMIT_LINE: Final = b"Max realtime timeout"
 _FIRST_NAMESPACE: Final = 0xEFFFFFFC  # PROC_PID_INIT_INO, in every kernel
 _EXITING: Final = 0x4  # PF_EXITING: it has begun to end, and closed some of its files
+
+# By controller, which is empty for cgroup v2: the limit, the usage, and the lines of file caches.
+_MEMORY_FILES: Final = {
+    "": ("memory.max", "memory.current", rb"(?m)^(?:in)?active_file (\d+)"),
+    "memory": ("memory.limit_in_bytes", "memory.usage_in_bytes", rb"total_\w*active_file (\d+)"),
+}
 
 
 def read_proc(path: str) -> bytes:
@@ -35,6 +43,14 @@ def machine_memory() -> tuple[int, int]:
     lines = [line.split() for line in read_proc("/proc/meminfo").splitlines()]
     sizes = {name: int(size) << 10 for name, size, *_ in lines}
     return sizes.get(b"MemTotal:", 0), sizes.get(b"MemAvailable:", 0)
+
+
+def group_memory(root: str, controller: str, path: str = "") -> Iterator[tuple[int, int]]:
+    """Yield the same two sizes for a control group, if it has a limit. Caches are available."""
+    (limit, usage, caches), group = _MEMORY_FILES[controller], f"{root}/{controller}/{path}"
+    if (most := read_proc(f"{group}/{limit}").strip()).isdigit():
+        cached = sum(map(int, re.findall(caches, read_proc(f"{group}/memory.stat"))))
+        yield int(most), int(most) - int(read_proc(f"{group}/{usage}") or 0) + cached
 
 
 def sees_all_processes() -> bool:

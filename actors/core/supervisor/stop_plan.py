@@ -42,6 +42,7 @@ class ProcessRow(NamedTuple):
     is_torch_worker: bool = False  # PyTorch or its script has started it with `multiprocessing`
     awaits_child: bool = False  # one of its threads is blocked in `wait`
     writers: tuple[int, ...] = ()  # the processes whose output is piped into it
+    session: int = 0
 
     def catches(self, number: int) -> bool:
         """Return whether the process catches a signal."""

@@ -13,7 +13,8 @@ import contextlib
 import os
 import resource
 import signal
-from collections.abc import Callable, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from actors.backends.machine.proc import read_proc
@@ -56,11 +57,33 @@ def row_of(stat: bytes) -> ProcessRow | None:
     pid, _, name = head.partition(" (")
     fields = rest.split()
     with contextlib.suppress(ValueError, IndexError):
-        parent, group, flags, caught = (int(fields[index]) for index in (1, 2, 6, 31))
+        parent, group, session, flags, caught = (int(fields[index]) for index in (1, 2, 3, 6, 31))
         if fields[0] not in "ZX":
             is_fork, is_shell = bool(flags & _FORKED), name in SHELLS
-            return ProcessRow(int(pid), parent, name, caught, group, is_fork, is_shell)
+            return ProcessRow(
+                int(pid), parent, name, caught, group, is_fork, is_shell, session=session
+            )
     return None
+
+
+def living() -> list[ProcessRow]:
+    """Return all processes. Unlike `children_of`, this finds the children of every thread."""
+    pids = filter(str.isdecimal, os.listdir("/proc"))  # noqa: PTH208
+    return [row for pid in pids if (row := row_of(read_proc(f"/proc/{pid}/stat")))]
+
+
+def family_of(
+    rows: Sequence[ProcessRow], belongs: Callable[[ProcessRow], bool]
+) -> list[ProcessRow]:
+    """Return the processes that belong, and all their descendants, each after its parent."""
+    members = {row.pid: row for row in rows if belongs(row)}
+    children: dict[int, list[ProcessRow]] = defaultdict(list)
+    for row in rows:
+        children[row.parent].append(row)
+    found = [row for row in members.values() if row.parent not in members]
+    for row in found:  # the list grows meanwhile
+        found += children.pop(row.pid, ())
+    return list(dict.fromkeys(found))
 
 
 def group_of(pid: int) -> int:

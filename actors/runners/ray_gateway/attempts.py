@@ -7,17 +7,17 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Final
 from weakref import WeakValueDictionary
 
 from actors.backends.reports.notice_lines import marked_line
-from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS
+from actors.core.supervisor.pools.ray_memory import KILLED_WITH_OTHERS, Weighing, is_to_blame
 from actors.core.supervisor.pools.waits import why_waiting
 from actors.limits import POOL_SLOTS, RAY_SILENT_S
 from actors.runners.ray_gateway.cluster import Cluster, Resources, demand_of
 from actors.runners.ray_gateway.record import Record
-from actors.runners.ray_gateway.scales import Scales
 from actors.runners.ray_gateway.shared_files import Spliced, shared_digest
 from actors.runners.ray_gateway.start_permits import StartPermits
 from actors.runners.ray_gateway.storage import Archive, Blob
@@ -46,12 +46,11 @@ class Attempts:
     ) -> None:
         self.records: dict[str, Record] = {}
         self.archives: WeakValueDictionary[str, Archive] = WeakValueDictionary()  # by digest
-        self.scales = Scales()
+        self.weighings: deque[Weighing] = deque(maxlen=POOL_SLOTS)  # even of forgotten attempts
         self._cluster = cluster
         self._permits = permits
         self._changed = changed
         self._settled_at = time.monotonic() + _SETTLE_S
-        self._queued: dict[str, tuple[Record, Resources]] = {}  # in Ray, and not yet claimed
         self._lives: set[asyncio.Task[None]] = set()  # the event loop doesn't keep them alive
 
     def attach(self, key: str, launch: Launch | None, given: bytes) -> Record:
@@ -82,20 +81,19 @@ class Attempts:
 
     def claim(self, record: Record, keeper: Channel) -> tuple[Launch, bytes] | None:
         """Return an attempt's launch and input, unless it has been claimed or given up."""
-        if record.has_permit and not self._take_permit(record):
+        if record.has_permit and record.launch and not self._permits.take(record.key):
             record.abandon(**_NOT_STARTED, detail="its temporary file on the Ray head was removed")
-        return record.claim(keeper)
-
-    def _take_permit(self, record: Record) -> bool:
-        record.has_permit = False
-        return self._permits.take(record.key)
+        if (launch := record.launch) is None:
+            return None
+        given, record.launch, record.input, record.keeper = record.input, None, b"", keeper
+        return launch, given
 
     def forget(self, key: str) -> None:
         """Remove an attempt, and kill it if it still runs."""
         if (record := self.records.pop(key, None)) is None:
             return
-        if record.has_permit:
-            self._take_permit(record)
+        if record.has_permit and record.keeper is None:
+            self._permits.take(key)
         if record.end is None:
             record.abandon(reason="killed")
 
@@ -114,15 +112,11 @@ class Attempts:
         if error := await self._files_error(record):
             record.finish(reason="spawn", obstacle="files", detail=error)
             return
-        self._queued[record.key] = record, demand
-        folder = record.launch["folder"] if record.launch else record.key
-        try:
-            for _ in range(_TASKS):
-                end = await self._cluster.run(record.key, record.ticket, demand, folder)
-                if record.launch is None or end["reason"] == "spawn":
-                    break
-        finally:
-            self._queued.pop(record.key, None)
+        record.has_task, folder = True, record.launch["folder"] if record.launch else record.key
+        for _ in range(_TASKS):
+            end = await self._cluster.run(record.key, record.ticket, demand, folder)
+            if record.launch is None or end["reason"] == "spawn":
+                break
         if record.end is None and record.may_run and end["reason"] == "lost":
             await record.evict(grace_s)
         elif record.end is None and record.may_run and end["reason"] == "oom":
@@ -137,10 +131,10 @@ class Attempts:
         """Stop a job whose task Ray has killed. Return another end if it wasn't the largest."""
         assert record.keeper is not None, "it may run"
         await asyncio.sleep(_WEIGHING_S)  # its keeper has noticed, and is stopping it
-        if self.scales.blames(record.key):
+        if record.weighing and is_to_blame(record.weighing, self.weighings):
             record.keeper.post("kill", reason="oom", grace_s=0)
         await record.evict(grace_s)
-        if record.end is not None or self.scales.blames(record.key) is not False:
+        if record.end or not record.weighing or is_to_blame(record.weighing, self.weighings):
             return None
         record.log.append(STDERR, marked_line(KILLED_WITH_OTHERS))
         return {"reason": "lost", "detail": KILLED_WITH_OTHERS.text}
@@ -173,17 +167,13 @@ class Attempts:
         nodes: Sequence[Resources] = ()
         look_at = 0.0
         while True:
-            earlier = set(self._queued)
+            queued = [each for each in self.records.values() if each.has_task and each.launch]
             await asyncio.sleep(_EXPLAIN_S)
-            for key in earlier:
-                record, demand = self._queued.get(key, (None, {}))
-                if record is None or record.launch is None:
-                    self._queued.pop(key, None)
-                    continue
-                if time.monotonic() >= look_at:
+            for record in queued:
+                if record.launch and time.monotonic() >= look_at:
                     nodes, look_at = await self._cluster.nodes(), time.monotonic() + _NODES_S
-                if record.launch is not None:
-                    record.wait_for(why_waiting(demand, nodes))
+                if record.launch:
+                    record.wait_for(why_waiting(demand_of(record.launch), nodes))
 
 
 async def _arrival(record: Record, archive: Archive) -> str:

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final
 
 from actors.backends.job_folders.other_files import Pace
+from actors.core.supervisor.pools.ray_memory import Weighing, Weight
 from actors.limits import (
     DISK_LOW_FLOORS,
     RAY_GATEWAY_FREE_BYTES,
@@ -31,8 +32,9 @@ from actors.runners.ray_gateway.attempts import Attempts
 from actors.runners.ray_gateway.cluster import Cluster
 from actors.runners.ray_gateway.record import Record
 from actors.runners.ray_gateway.reporter import Reporter
+from actors.runners.ray_gateway.shared_files import Contents
 from actors.runners.ray_gateway.start_permits import StartPermits
-from actors.runners.ray_gateway.storage import Blob, Contents
+from actors.runners.ray_gateway.storage import Blob
 from actors.runners.ray_gateway.wire import (
     PROTOCOL,
     Channel,
@@ -69,8 +71,7 @@ class Gateway:
         self._strangers = 0
         self._pace = Pace()
         self._room_bytes = sys.maxsize  # for other files on the holder, until it says so
-        self._is_retired = False
-        self._wakeup = asyncio.Event()
+        self._retired = asyncio.Event()
 
     async def run(self) -> str:
         """Return why the gateway should exit, when that time has come."""
@@ -78,16 +79,16 @@ class Gateway:
         try:
             while not (why := self._why_over()):
                 with suppress(asyncio.TimeoutError):
-                    await asyncio.wait_for(self._wakeup.wait(), min(_LOOK_S, RAY_GATEWAY_IDLE_S))
+                    await asyncio.wait_for(self._retired.wait(), min(_LOOK_S, RAY_GATEWAY_IDLE_S))
                 if self._holder is not None:
                     self._holder.channel.post("listed", keys=list(self.attempts.records))
         finally:
             explaining.cancel()
-        self._is_retired = True
+        self._retired.set()
         return why
 
     def _why_over(self) -> str:
-        if self._is_retired:
+        if self._retired.is_set():
             return "a gateway of another release of JobD replaces it"
         records, alone_s = self.attempts.records.values(), time.monotonic() - self._held_at
         if self._holder is not None or any(record.keeper and not record.end for record in records):
@@ -126,7 +127,7 @@ class Gateway:
             channel.post("refused", problem="credential")
         elif first["epoch"] < self._epoch:
             channel.post("refused", problem="fenced")
-        elif first["op"] == "hold" and not self._is_retired:
+        elif first["op"] == "hold" and not self._retired.is_set():
             await self._serve_holder(channel, first["epoch"])
         elif first["op"] == "put":
             await self._receive_files(channel, first["digest"])
@@ -153,7 +154,7 @@ class Gateway:
         try:
             while True:
                 message, data = await channel.receive()
-                if self._holder is not holder or self._is_retired:
+                if self._holder is not holder or self._retired.is_set():
                     return
                 self._obey(holder, message, data)
         finally:
@@ -179,8 +180,7 @@ class Gateway:
                 holder.forget(message["key"])
                 self.attempts.forget(message["key"])
             case "retire" if not self.attempts.records:
-                self._is_retired = True
-                self._wakeup.set()
+                self._retired.set()
 
     async def _receive_files(self, channel: Channel, digest: str) -> None:
         blob, error = Blob(), ""
@@ -217,8 +217,10 @@ class Gateway:
             del launch, given, claimed  # the gateway has no further use for the secrets
             while record.end is None and record.eviction is None:
                 message, data = await channel.receive()
-                if message["op"] == "weighed":
-                    self.attempts.scales.note(record.key, message)
+                if message["op"] == "weighed" and record.weighing is None:
+                    weight = Weight(*message["weight"])
+                    record.weighing = Weighing(message["machine"], time.monotonic(), weight)
+                    self.attempts.weighings.append(record.weighing)
                 elif message["op"] == "reserve":
                     wait_s = self._pace.reserve(message["size_bytes"])
                     channel.post("reserved", wait_s=wait_s, room_bytes=self._room_for_other_files())

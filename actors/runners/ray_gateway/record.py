@@ -13,8 +13,10 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
+from actors.core.supervisor.pools.ray_memory import Weighing
 from actors.limits import RAY_SILENT_S
-from actors.runners.ray_gateway.storage import Archive, Blob, Contents, KeptLog
+from actors.runners.ray_gateway.shared_files import Contents
+from actors.runners.ray_gateway.storage import Archive, Blob, KeptLog
 from actors.runners.ray_gateway.wire import OTHER, STATE, Channel, Launch, Message
 
 
@@ -44,7 +46,8 @@ class Record:
         self.key = key
         self.ticket = secrets.token_hex(16)  # with which its task claims it
         self.launch: Launch | None = None  # until it is claimed
-        self.has_permit = False  # a file on the head says that it hasn't been claimed
+        self.has_permit = False  # until its claim, a file on the head says that it hasn't run
+        self.has_task = False  # in Ray
         self.input = b""
         self.archive: Archive | None = None  # that it waits for, or will need next
         self.waits_for = ""
@@ -60,6 +63,7 @@ class Record:
         self.has_ended = asyncio.Event()
         self.eviction: Message | None = None  # the keeper's end, which waits for Ray's explanation
         self.has_keeper_left = asyncio.Event()
+        self.weighing: Weighing | None = None  # when its job had to stop
         self.reports = 0  # of its keeper
         self.output_bytes = 0
         self.life: asyncio.Task[None] | None = None  # waits for its Ray task
@@ -75,14 +79,6 @@ class Record:
         if text != self.waits_for:
             self.waits_for = text
             self._changed(self)
-
-    def claim(self, keeper: Channel) -> tuple[Launch, bytes] | None:
-        """Return the launch and the input, the first time only."""
-        launch, given = self.launch, self.input
-        if launch is None:
-            return None
-        self.launch, self.input, self.keeper = None, b"", keeper
-        return launch, given
 
     def take(self, message: Message, data: bytes) -> None:
         """Add a report of its keeper."""
@@ -130,9 +126,7 @@ class Record:
             self.artifacts = Blob()
         if self.output.error:
             self.output_bytes = 0
-            why = f"its output can't be kept: {self.output.error}"
-            if end["reason"] == "exit" and end["code"] == 0:
-                end |= {"reason": "spawn", "obstacle": "output", "detail": why}
+            end["output_error"] = f"its output can't be kept: {self.output.error}"
         return end
 
     def kill(self, reason: str, grace_s: float, *, is_ctrl_c: bool = False) -> None:

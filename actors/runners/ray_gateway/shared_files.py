@@ -43,7 +43,7 @@ def _outline_of(own: Blob) -> tuple[Outline, int]:
 
 
 class Spliced:
-    """Implements `Contents` for an archive with an outline. It keeps the `shared` files alive."""
+    """An archive with an outline. It keeps the `shared` files alive."""
 
     def __init__(self, own: Blob, shared: Archive) -> None:
         self._own, self._shared = own, shared
@@ -62,3 +62,6 @@ class Spliced:
             yield from self._shared.blob.pieces(shared_at, shared_at + size)
             at, shared_at = at + before, shared_at + size
         yield from self._own.pieces(at)
+
+
+Contents = Blob | Spliced  # bytes that the gateway can send

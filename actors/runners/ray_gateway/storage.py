@@ -8,78 +8,58 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import os
+import shutil
 import struct
 import tempfile
 import weakref
 from bisect import bisect_right
 from collections.abc import Iterator
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple
 
 from actors.limits import RAY_GATEWAY_FREE_BYTES
 from actors.runners.ray_gateway.wire import PIECE_BYTES
 
-_MEMORY_BYTES: Final = 64 * 1024  # of a blob, and of a log's newest block
+_MEMORY_BYTES: Final = 64 * 1024  # of a blob, and of a block of a log
 _RUN: Final = struct.Struct(">BI")  # the stream and the length of the bytes that follow
 
 
 class _File:
-    """A file that is created on the first write, and is gone with this object."""
+    """Bytes in memory, or above `memory_bytes` in a file that is gone with this object."""
 
-    def __init__(self) -> None:
-        self._fd = -1
+    def __init__(self, memory_bytes: int = _MEMORY_BYTES) -> None:
+        self._memory_bytes = memory_bytes
+        self._file = tempfile.SpooledTemporaryFile(memory_bytes, buffering=0)  # noqa: SIM115
+        weakref.finalize(self, self._file.close)
 
     def write(self, offset: int, data: bytes) -> None:
         """Raises OSError, also if the disk is nearly full."""
-        if self._fd < 0:
-            with tempfile.TemporaryFile() as file:
-                self._fd = os.dup(file.fileno())
-            weakref.finalize(self, os.close, self._fd)
-        disk = os.fstatvfs(self._fd)
-        is_full = disk.f_bavail * disk.f_frsize < RAY_GATEWAY_FREE_BYTES
-        if is_full or os.pwrite(self._fd, data, offset) != len(data):
-            raise OSError(errno.ENOSPC, f"{tempfile.gettempdir()} on the Ray head is nearly full")
-
-    def read(self, offset: int, size: int) -> bytes:
-        return os.pread(self._fd, size, offset)
-
-
-class Contents(Protocol):
-    """Bytes that the gateway can send."""
-
-    size: int
-
-    def pieces(self) -> Iterator[bytes]:
-        """Yield all of them."""
-
-
-class Blob:
-    """Bytes that are written once, in order. After an `error` it keeps nothing."""
-
-    def __init__(self) -> None:
-        self.size = 0
-        self.error = ""
-        self._file = _File()
-        self._tail = b""  # not in the file
-
-    def append(self, data: bytes) -> None:
-        """Add bytes."""
-        if self.error:
-            return
-        self._tail += data
-        self.size += len(data)
-        if len(self._tail) > _MEMORY_BYTES:
-            try:
-                self._file.write(self.size - len(self._tail), self._tail)
-            except OSError as error:
-                self.size, self.error, self._file = 0, error.strerror or str(error), _File()
-            self._tail = b""
+        folder, is_small = tempfile.gettempdir(), offset + len(data) <= self._memory_bytes
+        has_room = is_small or shutil.disk_usage(folder).free >= RAY_GATEWAY_FREE_BYTES
+        self._file.seek(offset)
+        if not has_room or self._file.write(data) != len(data):
+            raise OSError(errno.ENOSPC, f"{folder} on the Ray head is nearly full")
 
     def read(self, start: int, end: int) -> bytes:
         """Return the bytes that it has between two positions."""
-        filed = self.size - len(self._tail)
-        head = self._file.read(start, min(end, filed) - start) if start < filed else b""
-        return head + self._tail[max(0, start - filed) : max(0, end - filed)]
+        self._file.seek(start)
+        return self._file.read(end - start)
+
+
+class Blob(_File):
+    """Bytes that are written once, in order. After an `error` it keeps nothing."""
+
+    size = 0
+    error = ""
+
+    def append(self, data: bytes) -> None:
+        """Add bytes."""
+        try:
+            if not self.error:
+                self.write(self.size, data)
+                self.size += len(data)
+        except OSError as error:
+            self.size, self.error = 0, error.strerror or str(error)
+            self._file.truncate(0)
 
     def pieces(self, start: int = 0, end: int | None = None) -> Iterator[bytes]:
         """Yield all its bytes, or those between two positions."""
@@ -122,7 +102,7 @@ class KeptLog:
     def __init__(self, most_bytes: int) -> None:
         self.end = 0  # the position behind its last byte
         self._half = most_bytes // 2 // _MEMORY_BYTES + 2  # in blocks
-        self._file = _File()
+        self._file = _File(memory_bytes=1)
         self._blocks: list[_Block] = []
         self._open = bytearray()
         self._open_position = 0
@@ -162,7 +142,7 @@ class KeptLog:
         index = bisect_right(self._blocks, position, key=lambda block: block.end)
         if index < len(self._blocks):
             _, start, slot, size = self._blocks[index]
-            runs = self._file.read(slot * _MEMORY_BYTES, size)
+            runs = self._file.read(slot * _MEMORY_BYTES, slot * _MEMORY_BYTES + size)
         else:
             start, runs = self._open_position, bytes(self._open)
         pieces, offset = [], 0

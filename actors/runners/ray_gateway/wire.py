@@ -237,12 +237,12 @@ async def cancel(*tasks: asyncio.Task[Any]) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def until_first(*steps: Awaitable[object]) -> None:
+async def until_first(*steps: Awaitable[T]) -> T:
     """Run steps until one of them returns or raises, and then end the others."""
     tasks = list(map(asyncio.ensure_future, steps))
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        next(task for task in tasks if task.done()).result()
+        return next(task for task in tasks if task.done()).result()
     finally:
         await cancel(*tasks)
 

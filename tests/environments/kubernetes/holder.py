@@ -12,8 +12,10 @@ from actors.core.supervisor.supervisor_protocol import Configure
 from actors.runners.job_supervisor.pools.kubernetes.manifest import Holder as Names
 from actors.runners.job_supervisor.pools.kubernetes.pool import KubernetesPool
 from actors.runners.job_supervisor.pools.port import Handover
+from actors.runners.job_supervisor.pools.thread import PoolThread
 from tests.environments.pools.kubernetes_engine import IMAGE
 from tests.integration.node_process import until
+from tests.support.pool_events import About
 
 _numbers = itertools.count()
 
@@ -50,7 +52,8 @@ class Holder:
         self.pool = None
 
     def open(self, known=()):
-        self.pool = KubernetesPool(replace(self._frame, attempts=tuple(known)), self)
+        frame = replace(self._frame, attempts=tuple(known))
+        self.pool = PoolThread(KubernetesPool(frame, self), self)
         return self
 
     def close(self):
@@ -64,8 +67,10 @@ class Holder:
 
     def attach(self, key, launch, *, may_start=False):
         self.directory(key).mkdir(parents=True, exist_ok=True)
-        position = len(self.logs[key])
-        self.pool.attach(Handover(key, launch, str(self.directory(key)), position, may_start, ""))
+        directory, position = str(self.directory(key)), len(self.logs[key])
+        self.pool.attach(
+            Handover(key, launch, directory, position, may_start, "", About(key, self))
+        )
         return key
 
     def directory(self, key):

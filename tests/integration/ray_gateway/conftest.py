@@ -27,10 +27,12 @@ from actors.runners.job_supervisor.pools.ray.locator import (
     new_identity,
     password_of,
 )
+from actors.runners.job_supervisor.pools.thread import PoolThread
 from actors.runners.job_supervisor.pools.upload import packed
 from actors.runners.ray_gateway import CERTIFICATE
 from actors.runners.ray_gateway.wire import pinning
 from tests.integration.node_process import until
+from tests.support.pool_events import About
 
 _VARIABLES = {
     "PYTHONPATH": ".",
@@ -84,13 +86,13 @@ class Holder:
         locator = Locator(frame, settings.ray)
         locator.find = lambda: found
         with mock.patch.object(pool, "Locator", lambda *_: locator):
-            self.pool = pool.RayPool(frame, self)
+            self.pool = PoolThread(pool.RayPool(frame, self), self)
         until(lambda: self.is_connected or self.problems)
 
     def attach(self, launch: Launch, key: str = "", **fields) -> str:
         key = key or f"attempt/a/00000/{next(_NUMBERS)}"
         self.spool(key).mkdir(exist_ok=True)
-        handover = Handover(key, launch, str(self.spool(key)), 0, may_start=True, instance="one")
+        handover = Handover(key, launch, str(self.spool(key)), 0, True, "one", About(key, self))
         self.pool.attach(handover._replace(**fields))
         return key
 
@@ -120,7 +122,7 @@ class Holder:
 
     missing = waiting
 
-    def started(self, key, ran_ms=0):
+    def started(self, key, ran_ms, is_timed):
         self.waits.pop(key, None)
 
     def wrote(self, key, position, stream, data):

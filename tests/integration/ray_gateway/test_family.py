@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from actors.runners.ray_gateway.worker.family import signal_family
+from actors.runners.ray_gateway.worker.process import signal_family
 
 CHAIN = (
     "read -r id _ </proc/self/stat; echo $id; [ $1 = 1 ] && exec sleep 600; (chain $(($1-1))); :"
@@ -20,4 +20,4 @@ def test_parents_are_signalled_before_their_children(monkeypatch):
             signal_family(shell.pid, signal.SIGTERM)
         finally:
             os.killpg(shell.pid, signal.SIGKILL)
-    assert signalled == chain
+    assert signalled == chain[1:]  # the leader is the shield of a keeper

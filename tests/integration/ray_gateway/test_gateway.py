@@ -535,7 +535,7 @@ def test_a_gateway_of_another_release_is_replaced_once_it_is_empty(tmp_path):
         upgraded = gateway.hold(is_current=False)
         assert upgraded.is_connected
         upgraded.pool.forget(key)
-        upgraded.pool._ask("", lambda link: link.channel.abort())
+        upgraded.pool._ask("", upgraded.pool._pool._link.channel.abort)
         assert b"another release" in gateway.process.communicate(timeout=60)[0]
     finally:
         gateway.end()

@@ -14,6 +14,7 @@ from actors.core.supervisor.launch import Launch
 from actors.runners.job_supervisor.pools.held_state import HeldState
 from actors.runners.job_supervisor.pools.kubernetes.pod_state import PodState
 from actors.runners.job_supervisor.pools.kubernetes.script import SCRIPT
+from actors.runners.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.runners.job_supervisor.pools.port import Handover
 from actors.runners.ray_gateway.worker.saved_state import SavedState
 
@@ -33,7 +34,7 @@ class Wire:
         command = ["busybox", "sh", "-c", tools + script, "jobd", *map(str, arguments)]
         done = subprocess.run(command, input=b"".join(stdin), capture_output=True, check=True)
         self.sent.append(done.stdout)
-        await take(done.stdout)
+        take(done.stdout)
         return ""
 
     def post(self, op, **fields):
@@ -48,11 +49,11 @@ def test_a_later_copy_moves_only_the_changes(tmp_path, pool):
     (folder := tmp_path / "pool/jobd/checkpoint").mkdir(parents=True)
     (held := tmp_path / "job/checkpoint").mkdir(parents=True)
     launch = Launch(argv=(), checkpoint=str(held))
-    handover = Handover("a", launch, str(tmp_path), 0, may_start=False, instance="")
+    handover = Handover("a", launch, str(tmp_path), 0, may_start=False, instance="", events=None)
     wire = Wire(folder.parent, handover)
-    state = SavedState(wire, folder.parent, ["checkpoint"], ())
+    state = SavedState(wire, folder.parent, ["checkpoint"], lambda _: False)
     if pool == "kubernetes":
-        state = PodState(wire, None, handover, SimpleNamespace())
+        state = PodState(Transfers(wire, SimpleNamespace()), handover)
 
     async def copy(script, *busy, only_adds=False, lengths=()):
         subprocess.run(["sh", "-ec", script], cwd=folder, check=True)

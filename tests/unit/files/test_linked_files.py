@@ -107,9 +107,13 @@ def test_a_whole_copy_from_the_pool_keeps_the_links_of_unchanged_files(holder, t
     Holder(worker).send("b").rename(worker / "files")
     change(worker / "files/code")
     launch = Launch(argv=(), checkpoint=str(second.with_name("checkpoint")), folder=str(second))
-    state = HeldState(Handover("b", launch, str(tmp_path), 0, may_start=False, instance=""))
+    state = HeldState(
+        Handover("b", launch, str(tmp_path), 0, may_start=False, instance="", events=None)
+    )
     with state.receiving() as archive:
-        archive.writelines([*state_pieces(list_state({"work": worker / "files"}, ())), TAR_END])
+        archive.writelines(
+            [*state_pieces(list_state({"work": worker / "files"}, lambda _: False)), TAR_END]
+        )
     asyncio.run(state.replace(is_last=True))
     assert shared(first, second) == {"in/data"} and (first / "code").read_bytes() == b"code"
     assert (second / "code").read_bytes() == (worker / "files/code").read_bytes()

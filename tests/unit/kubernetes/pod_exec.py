@@ -33,14 +33,14 @@ class Exec:
 
     async def execute(self, path, query, stdin, take, silent_s):
         if ("command", "list") in query:
-            await take(b"./out\0")
+            take(b"./out\0")
             return 0, ""
         list(stdin)
-        await take(tar_header(FileEntry("./out", "file", 20 * len(PIECE))))
+        take(tar_header(FileEntry("./out", "file", 20 * len(PIECE))))
         if self.breaks:
             raise self.breaks.pop()
         for piece in (*[PIECE] * 20, TAR_END):
-            await take(piece)
+            take(piece)
         return 0, ""
 
 
@@ -57,5 +57,5 @@ class LocalExec:
         done = subprocess.run(
             ["busybox", *words], input=b"".join(stdin), env=variables, capture_output=True
         )
-        await take(done.stdout)
+        take(done.stdout)
         return done.returncode, done.stderr.decode()

@@ -71,7 +71,7 @@ def test_a_copy_that_keeps_breaking_is_given_up(tmp_path):
 @pytest.mark.limits(POOL_COPY_TRIES=3)
 def test_the_copy_of_an_output_is_given_up_too(tmp_path):
     async def execute(path, query, stdin, take, silent_s):
-        await take(b"12")
+        take(b"12")
         if breaks:
             raise breaks.pop()
         return 0, "2\n\n"

@@ -28,15 +28,17 @@ def failing(tmp_path, monkeypatch):
     monkeypatch.setattr(attempt, "time", SimpleNamespace(monotonic=lambda: made.now))
     fields = {"chunks": "", "has_volume": True, "first_folder": "", "artifacts": ("out",)}
     launch = launch_of("", work=Work(directory=str(made.directory), **fields))
-    cluster = SimpleNamespace(sidecars=Sidecars(WithOutput()), events=made.events)
-    made.attempt = attempt.PodAttempt(cluster, Handover("key", launch, str(tmp_path), 0, False, ""))
+    cluster = SimpleNamespace(sidecars=Sidecars(WithOutput()))
+    made.attempt = attempt.PodAttempt(
+        cluster, Handover("key", launch, str(tmp_path), 0, False, "", made.events)
+    )
     made.collect = lambda: asyncio.run(made.attempt._collect(FINISHED))
     assert made.collect() > 0
     return made
 
 
 def test_a_later_try_saves_the_files(failing):
-    assert "the Pod its-pod has the files" in failing.events.noted.call_args.args[1]
+    assert "the Pod its-pod has the files" in failing.events.noted.call_args.args[0]
     failing.directory.mkdir()
     assert failing.collect().artifacts_error == ""
     assert (failing.directory / ARCHIVE).exists()

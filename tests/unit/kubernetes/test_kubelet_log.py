@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from actors.runners.job_supervisor.pools.kubernetes.log import LogConnections, PodLog
+from actors.runners.job_supervisor.pools.kubernetes.log import PodLog
 from actors.runners.job_supervisor.pools.kubernetes.pod import (
     JOB,
     ContainerStatus,
@@ -31,12 +31,12 @@ def notes_of(directory, *, read_at, line_at, ended_at, lines=1, is_watched=False
             take(f"{at(line_at).isoformat()} line\n".encode() * lines)
 
     notes = []
-    api = SimpleNamespace(now=lambda: START + read_at, stream=stream)
-    events = SimpleNamespace(noted=lambda _, text: notes.append(text), wrote=lambda *_: None)
-    handover = SimpleNamespace(key="key", position=0, directory=directory, may_start=is_watched)
+    api = SimpleNamespace(now=lambda: START + read_at, stream=stream, log_polls=asyncio.Lock())
+    events = SimpleNamespace(noted=notes.append, wrote=lambda *_: None)
+    handover = SimpleNamespace(events=events, position=0, directory=directory, may_start=is_watched)
     job = ContainerStatus(JOB, State(terminated=Phase(finished_at=at(ended_at))))
     pod = Pod(status=Status(container_statuses=(job,)))
-    asyncio.run(PodLog(api, LogConnections(), events, handover, pod, START).finish(pod))
+    asyncio.run(PodLog(api, handover, pod, START).finish(pod))
     return notes
 
 

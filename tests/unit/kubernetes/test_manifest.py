@@ -1,6 +1,7 @@
 """The Pod and the Secret of an attempt."""
 
 import base64
+import io
 import json
 import os
 import re
@@ -11,6 +12,7 @@ import yaml
 from msgspec.structs import replace
 
 from actors.core.files.listing import FileEntry
+from actors.core.files.patterns import Patterns
 from actors.core.supervisor.launch import FolderTerms, InPool, SecretValues, Work
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
 from actors.runners.job_supervisor.pools.kubernetes.holding import PERMISSIONS
@@ -22,7 +24,7 @@ from actors.runners.job_supervisor.pools.kubernetes.manifest import (
 )
 from actors.runners.job_supervisor.pools.kubernetes.pod import Metadata, Pod
 from actors.runners.job_supervisor.pools.kubernetes.script import REDIRECT
-from actors.runners.job_supervisor.pools.kubernetes.transfers import Matches
+from actors.runners.job_supervisor.pools.kubernetes.transfers import outermost_matches
 from tests.environments.kubernetes.holder import launch_of
 from tests.environments.pools.kubernetes_engine import guide_block
 
@@ -299,12 +301,17 @@ def test_only_costly_work_is_stopped_if_its_container_is_closed(
 
 
 def test_only_the_outermost_matches_are_packed():
-    matches = Matches(["out", "**/*.pt"])
-    for byte in b"./out\0./out/a\0./outer\0./outer/b.pt\0./other\0":
-        matches.feed(bytes([byte]))
-    assert matches.paths == ["out", "outer/b.pt"]
-    matches.feed(b"./a\nb.pt\0./a\nb.pt/c\0")
-    assert matches.paths[2:] == ["a\nb.pt"]
+    names = [
+        "out",
+        *(f"out/{n}" for n in range(9000)),
+        "outer",
+        "outer/b.pt",
+        "a\nb.pt",
+        "a\nb.pt/c",
+    ]
+    listing = io.BytesIO("".join(f"./{name}\0" for name in names).encode())
+    found = outermost_matches(listing, Patterns(["out", "**/*.pt"]))
+    assert found == ["out", "outer/b.pt", "a\nb.pt"]
 
 
 def test_the_guides_role_has_exactly_the_permissions_that_are_checked():

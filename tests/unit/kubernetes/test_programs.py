@@ -23,7 +23,7 @@ COMMAND = Launch(argv=("python", "train.py"), pool=InPool(gpus=1))
 
 def containers_of(launch, **keys):
     settings, key = KubernetesSettings(**keys), "attempt/j/0/1"
-    handover = as_container(Handover(key, launch, "", 0, True, ""), settings)
+    handover = as_container(Handover(key, launch, "", 0, True, "", None), settings)
     spec = pod_manifest(Holder("c", "big", 1), settings, key, handover.launch)["spec"]
     return {each["name"]: each for each in spec["initContainers"] + spec["containers"]}
 

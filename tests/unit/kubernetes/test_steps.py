@@ -20,10 +20,11 @@ from actors.runners.job_supervisor.pools.kubernetes.pod import (
     Status,
 )
 from actors.runners.job_supervisor.pools.kubernetes.pod_state import PodState
+from actors.runners.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.runners.job_supervisor.pools.port import Handover
 from tests.environments.kubernetes.holder import launch_of
 
-HANDOVER = Handover("key", launch_of("true"), "", 0, False, "")
+HANDOVER = Handover("key", launch_of("true"), "", 0, False, "", mock.Mock())
 
 
 def pod_with(*running, **metadata):
@@ -60,7 +61,7 @@ def test_a_running_job_is_copied_only_if_it_has_an_interval(tmp_path, every_ms, 
     sidecars = mock.AsyncMock()
 
     async def run():
-        state = PodState(sidecars, mock.Mock(), HANDOVER._replace(launch=launch), Pod())
+        state = PodState(Transfers(sidecars, Pod()), HANDOVER._replace(launch=launch))
         await asyncio.sleep(0)
         await state.close()
 

@@ -53,8 +53,10 @@ class Job:
             changes=changes,
         )
         launch = replace(launch_of("", work=work, cwd="/app"), **fields)
-        cluster = SimpleNamespace(sidecars=Sidecars(LocalExec(self.directory)), events=None)
-        attempt = PodAttempt(cluster, Handover("a", launch, str(self.directory), 0, False, ""))
+        cluster = SimpleNamespace(sidecars=Sidecars(LocalExec(self.directory)))
+        attempt = PodAttempt(
+            cluster, Handover("a", launch, str(self.directory), 0, False, "", None)
+        )
         collected, error = asyncio.run(attempt._fetch_artifacts(FINISHED))
         assert not error
         with tarfile.open(self.directory / ARCHIVE) as tar:

@@ -28,9 +28,11 @@ def held(tmp_path):
 
 def receive(top, end=TAR_END, *, is_last=False, argv=(), container=None):
     launch = Launch(argv=argv, container=container, checkpoint=str(top / "job/checkpoint"))
-    state = HeldState(Handover("a", launch, str(top), 0, may_start=False, instance=""))
+    state = HeldState(Handover("a", launch, str(top), 0, may_start=False, instance="", events=None))
     with state.receiving() as archive:
-        archive.writelines([*state_pieces(list_state({"checkpoint": top / "worker"}, ())), end])
+        archive.writelines(
+            [*state_pieces(list_state({"checkpoint": top / "worker"}, lambda _: False)), end]
+        )
     asyncio.run(state.replace(is_last=is_last))
 
 
@@ -54,7 +56,7 @@ def test_the_node_is_not_offered_what_a_killed_job_has_left(held, tmp_path):
 def test_an_absolute_link_into_the_state_follows_it_to_a_worker_and_back(held, tmp_path):
     (held / "latest").symlink_to(held / "good")
     (held / "outside").symlink_to(f"{held}-other")
-    sent = b"".join([*state_pieces(list_state({"checkpoint": held}, ())), TAR_END])
+    sent = b"".join([*state_pieces(list_state({"checkpoint": held}, lambda _: False)), TAR_END])
     with tarfile.open(fileobj=io.BytesIO(sent)) as archive:
         extract(archive, tmp_path / "ray", is_state=True)
     assert (tmp_path / "ray/checkpoint/latest").readlink() == tmp_path / "ray/checkpoint/good"

@@ -35,7 +35,7 @@ class Carrier:
 
 def last_copy(carrier, artifacts=(), *, has_succeeded=True):
     files = OtherFiles(carrier, 0, ["src/a.py"], artifacts)
-    return asyncio.run(files.send_last(artifacts, has_succeeded=has_succeeded))
+    return asyncio.run(files.send_last(artifacts, 0, int(not has_succeeded), has_unmatched=False))
 
 
 def copy_for_a_moment(carrier, costly_after_ms=0):
@@ -63,6 +63,16 @@ def test_artifacts_travel_twice_only_with_the_folder_of_a_failure(written, has_s
     carrier = Carrier(dict.fromkeys(written, 1))
     last_copy(carrier, ["out"], has_succeeded=has_succeeded)
     assert carrier.copies == copies
+
+
+@pytest.mark.parametrize(
+    ("ran_s", "code", "has_unmatched", "is_kept"),
+    [(60, None, False, True), (59, 0, False, False), (59, 0, True, True), (59, None, True, False)],
+)
+def test_a_quick_job_keeps_its_files_only_if_a_pattern_failed(ran_s, code, has_unmatched, is_kept):
+    files = OtherFiles(carrier := Carrier({"log": 1}), 60_000, (), ())
+    asyncio.run(files.send_last((), ran_s, code, has_unmatched=has_unmatched))
+    assert bool(carrier.copies) is is_kept
 
 
 def test_files_that_do_not_fit_are_named_and_keep_their_last_copy():

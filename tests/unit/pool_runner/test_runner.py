@@ -31,7 +31,7 @@ class Supervisor:
     """One life of a job supervisor. `pool` records what its runner asks of the pool."""
 
     def __init__(self, directory, launch=LAUNCH, left=None):
-        self.pool, self.listener = mock.Mock(enforces_timeouts=False), mock.Mock()
+        self.pool, self.listener = mock.Mock(), mock.Mock()
         self.runner = Pools(mock.Mock(), mock.Mock(), lambda *_: self.pool)
         self.attempt = Attempt(KEY, launch, str(directory), self.listener)
         self.runner.recover([left] if left else [])
@@ -39,6 +39,7 @@ class Supervisor:
         if left:
             self.attempt.log.chunks.resume()
         self.runner.start(self.attempt)
+        self.events = self.runner._held[KEY]
 
     def configure(self, *attempts, epoch=1):
         settings = PoolSettings(ray=RaySettings(address="http://head"))
@@ -108,7 +109,7 @@ def test_the_pool_forgets_strays_but_keeps_an_attempt_until_it_is_acknowledged(t
     supervisor = Supervisor(tmp_path)
     supervisor.configure(KEY, "stored")
     supervisor.connect()
-    supervisor.runner.ended(KEY, End("exit", code=0))
+    supervisor.events.ended(End("exit", code=0))
     supervisor.runner.listed([KEY, "stored", "stray"])
     assert supervisor.pool.forget.call_args_list == [mock.call("stray")]
     supervisor.runner.problem("unreachable", "")
@@ -134,7 +135,7 @@ def test_a_late_kill_leaves_an_attempt_its_own_result(tmp_path):
     supervisor = Supervisor(tmp_path)
     supervisor.connect()
     supervisor.runner.terminate(supervisor.attempt, "timeout", "", 10)
-    supervisor.runner.ended(KEY, End("exit", code=0))
+    supervisor.events.ended(End("exit", code=0))
     assert (supervisor.exit.reason, supervisor.exit.code) == ("exit", 0)
 
 
@@ -147,7 +148,7 @@ def test_a_kill_waits_for_the_pool_and_a_successor_learns_its_cause(tmp_path, ca
     earlier.pool.kill.assert_not_called()
     earlier.connect()
     successor = Supervisor(tmp_path, left=Left(KEY, None))
-    successor.runner.ended(KEY, End("killed", kill_reason=earlier.pool.kill.call_args.args[1]))
+    successor.events.ended(End("killed", kill_reason=earlier.pool.kill.call_args.args[1]))
     assert (successor.exit.reason, successor.exit.kill_reason) == cause
 
 
@@ -159,16 +160,16 @@ def test_an_attempt_that_started_during_an_outage_does_not_expire(tmp_path, has_
     supervisor.runner.terminate(supervisor.attempt, "killed", "schedule_timeout", 10)
     supervisor.connect()
     if has_started:
-        supervisor.runner.started(KEY)
-    supervisor.runner.waiting(KEY, "no room")
+        supervisor.events.started(0)
+    supervisor.events.waiting("no room")
     assert supervisor.pool.kill.called is not has_started
 
 
 def test_a_gap_in_the_pools_log_is_marked(tmp_path):
     supervisor = Supervisor(tmp_path)
     supervisor.connect()
-    supervisor.runner.wrote(KEY, 0, STDOUT, b"a\n")
-    supervisor.runner.wrote(KEY, 12, STDOUT, b"b\n")
+    supervisor.events.wrote(0, STDOUT, b"a\n")
+    supervisor.events.wrote(12, STDOUT, b"b\n")
     assert logged(tmp_path, STDOUT) == b"a\nb\n"
     assert b"10 bytes are missing" in logged(tmp_path, SUPERVISOR)
 
@@ -176,7 +177,7 @@ def test_a_gap_in_the_pools_log_is_marked(tmp_path):
 def test_without_its_launch_nothing_of_an_attempt_is_logged(tmp_path):
     supervisor = Supervisor(tmp_path, Launch(argv=()), Left(KEY, None))
     supervisor.connect()
-    supervisor.runner.wrote(KEY, 0, STDOUT, SECRET.encode() + b"\n")
+    supervisor.events.wrote(0, STDOUT, SECRET.encode() + b"\n")
     assert logged(tmp_path, STDOUT) == b""
 
 
@@ -198,13 +199,13 @@ def test_the_log_is_exact_wherever_supervisors_are_killed(tmp_path, monkeypatch,
         asked.append(supervisor.connect().position)
         tails = dict.fromkeys(streams, b"")
         for position, stream, data in pieces[:count]:
-            supervisor.runner.wrote(KEY, position, stream, data)
+            supervisor.events.wrote(position, stream, data)
             tails[stream] = (tails[stream] + data)[-3:]
             # A flush shows up to three bytes that may be the start of a secret.
             if draw.random() < 0.3 and b"h" not in b"".join(tails.values()):
                 supervisor.attempt.flush()
         supervisor.attempt.log.chunks.close()
-    supervisor.runner.ended(KEY, End("exit", code=0))
+    supervisor.events.ended(End("exit", code=0))
     for stream, data in streams.items():
         assert logged(tmp_path, stream) == data.replace(SECRET.encode(), b"***")
     assert asked == sorted(asked)
@@ -220,8 +221,8 @@ def test_costly_work_is_warned_if_it_ends_without_a_last_copy(
 ):
     launch = Launch(argv=("true",), pool=InPool(gpus=1, folder_terms=FolderTerms(60_000)))
     supervisor = Supervisor(tmp_path, launch)
-    supervisor.runner.started(KEY, ran_ms)
-    supervisor.runner.ended(KEY, End("lost", has_folder_terms=has_returned))
+    supervisor.events.started(ran_ms)
+    supervisor.events.ended(End("lost", has_folder_terms=has_returned))
     assert bool(supervisor.exit.notices) is is_warned
 
 
@@ -232,7 +233,7 @@ def test_a_missing_checkpoint_fails_a_success_and_keeps_the_reason_of_a_failure(
 
 def test_files_that_stay_in_the_pool_become_a_notice(tmp_path):
     supervisor = Supervisor(tmp_path)
-    supervisor.runner.warned(KEY, left_behind(f"its folder can't be kept: {SECRET}"))
-    supervisor.runner.ended(KEY, End("exit", code=0))
+    supervisor.events.warned(left_behind(f"its folder can't be kept: {SECRET}"))
+    supervisor.events.ended(End("exit", code=0))
     (notice,) = supervisor.listener.ended.call_args.args[1].notices
     assert notice[:2] == ("files_left_in_pool", "its folder can't be kept: ***")

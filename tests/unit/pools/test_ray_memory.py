@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import subprocess
 import sys
+
+import pytest
 
 from actors.core.supervisor.pools.ray_memory import (
     RAY_DEFAULTS,
@@ -13,6 +16,7 @@ from actors.core.supervisor.pools.ray_memory import (
     is_to_blame,
     limit_bytes,
 )
+from actors.runners.ray_gateway.worker.memory import guard
 from tests.support.tables import table
 
 GB = 10**9
@@ -26,7 +30,6 @@ GB = 10**9
         "free bytes that raise it": ({"min_memory_free_bytes": GB}, 100 * GB, 98 * GB),
         "no free bytes": ({"min_memory_free_bytes": 0}, 100 * GB, 99 * GB),
         "free bytes never lower it": ({"min_memory_free_bytes": 50 * GB}, 100 * GB, 94 * GB),
-        "Ray's monitor is off": ({"memory_monitor_refresh_ms": 0}, 100 * GB, None),
     }
 )
 def test_when_a_keeper_acts(settings, total_bytes, expected):
@@ -64,6 +67,11 @@ def weighed(own_bytes=50, other_job_bytes=0, machine="a", at_s=10.0):
 )
 def test_which_job_is_to_blame_when_ray_acts(own, others, expected):
     assert is_to_blame(own, [own, *others]) is expected
+
+
+def test_a_keeper_does_nothing_if_rays_monitor_is_off():
+    settings = RAY_DEFAULTS | {"memory_usage_threshold": 0, "memory_monitor_refresh_ms": 0}
+    asyncio.run(asyncio.wait_for(guard(settings, pytest.fail), 30))
 
 
 DATA_LOADER = """

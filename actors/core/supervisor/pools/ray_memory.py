@@ -48,10 +48,8 @@ class Weighing(NamedTuple):
     weight: Weight
 
 
-def limit_bytes(settings: Mapping[str, float], total_bytes: int) -> int | None:
-    """Return the use of a machine's memory at which a keeper acts, or None if Ray never does."""
-    if not settings["memory_monitor_refresh_ms"]:
-        return None
+def limit_bytes(settings: Mapping[str, float], total_bytes: int) -> int:
+    """Return the use of a machine's memory at which a keeper acts."""
     rays_bytes = total_bytes * settings["memory_usage_threshold"]
     if (free_bytes := settings["min_memory_free_bytes"]) >= 0:
         rays_bytes = max(rays_bytes, total_bytes - free_bytes)

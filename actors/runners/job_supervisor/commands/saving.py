@@ -21,7 +21,7 @@ from actors.core.supervisor.stop_plan import (
     Turn,
     stop_plan,
 )
-from actors.runners.job_supervisor.process_tree import SHELLS, read_stat, row_of
+from actors.runners.job_supervisor.process_tree import SHELLS, family_of, living, read_stat
 
 _LOOK_S: Final = 0.05
 
@@ -78,7 +78,7 @@ def plan_for(request: StopRequest) -> StopPlan | None:
 
 
 def _table(group: int) -> Iterator[ProcessRow]:
-    rows = _family(group)
+    rows = {row.pid: row for row in family_of(living(), lambda row: row.group == group)}
     writers: dict[str, list[int]] = defaultdict(list)
     for pid in rows:
         for target in {_target(pid, "fd/1"), _target(pid, "fd/2")}:
@@ -94,18 +94,6 @@ def _table(group: int) -> Iterator[ProcessRow]:
             awaits_child=_awaits_child(pid),
             writers=tuple(writers[_target(pid, "fd/0")]),
         )
-
-
-def _family(group: int) -> dict[int, ProcessRow]:
-    """Read all of /proc, because `children_of` misses the children of other threads."""
-    stats = (read_proc(f"{path}/stat") for path in Path("/proc").iterdir() if path.name.isdecimal())
-    found: list[ProcessRow] = []
-    others: dict[int, list[ProcessRow]] = defaultdict(list)
-    for row in filter(None, map(row_of, stats)):
-        (found if row.group == group else others[row.parent]).append(row)
-    for row in found:  # the list grows meanwhile
-        found += others.pop(row.pid, ())
-    return {row.pid: row for row in found}
 
 
 def _awaits_child(pid: int) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Final, TypeVar
 
 from actors import limits
@@ -20,22 +20,21 @@ class BrokenCopyError(Exception):
     """A copy broke after data had begun to flow. A pool that can't be reached is not this error."""
 
 
-def check_tries(tries: int, cause: str) -> None:
-    """Raise CopyError if a copy has broken too often."""
-    if tries >= limits.POOL_COPY_TRIES:
+def check_tries(breaks: Sequence[object]) -> None:
+    """Raise CopyError if a copy has broken too often, for these causes."""
+    if len(breaks) >= limits.POOL_COPY_TRIES:
         raise CopyError(
-            f"the copy broke {tries} times (POOL_COPY_TRIES), perhaps at the time limit of a "
-            f"proxy: {cause}"
+            f"the copy broke {len(breaks)} times (POOL_COPY_TRIES), perhaps at the time limit of a "
+            f"proxy: {breaks[-1]}"
         ) from None
 
 
 async def repeated(copy: Callable[[], Awaitable[T]]) -> T:
     """Run a copy until it doesn't break. Raises CopyError after `POOL_COPY_TRIES` tries."""
-    tries = 0
+    breaks: list[str] = []
     while True:
         try:
             return await copy()
         except BrokenCopyError as error:
-            tries += 1
-            check_tries(tries, str(error))
-        await asyncio.sleep(_FIRST_PAUSE_S * 2 ** (tries - 1))
+            check_tries(breaks := [*breaks, str(error)])
+        await asyncio.sleep(_FIRST_PAUSE_S * 2 ** (len(breaks) - 1))

@@ -110,7 +110,7 @@ class HeldState:
         """List the state with which the attempt starts. It blocks, and raises OSError."""
         if self.is_elsewhere:
             raise OSError("its checkpoint is on the node that held the pool before")
-        return list_state(self.folders, self.left_out)
+        return list_state(self.folders, self.left_out.__contains__)
 
     def receiving(self) -> AbstractContextManager[BinaryIO]:
         """Open the file for an archive from the pool."""
@@ -156,8 +156,8 @@ class HeldState:
         with self._archive.open("rb") as file:
             for member in (archive := TarReader(file)):
                 name = member.name = member.name.removeprefix("./").rstrip("/")
-                if name == CUT:
-                    cut = _cut_of(archive.read(_CUT_BYTES))
+                if name == CUT:  # only `json` reads names that aren't UTF-8
+                    cut = msgspec.convert(json.loads(archive.read(_CUT_BYTES)), Cut)
                     continue
                 if f"{name}/".startswith(skipped) or (name in made and member.isdir()):
                     continue
@@ -193,7 +193,7 @@ class HeldState:
 
     def _add_earlier(self, cut: Cut, draft: Path, made: dict[str, tarfile.TarInfo | None]) -> None:
         """Complete a draft with the files that it keeps of the present copy."""
-        earlier = {e.member.name: e for e in list_state(self.folders, self.left_out)}
+        earlier = {e.member.name: e for e in list_state(self.folders, self.left_out.__contains__)}
         if lacking := cut.taken.keys() - _unchanged(earlier.values(), cut.taken).keys():
             raise tarfile.ReadError(f"{min(lacking)!r} is missing from the copy before it")
         kept = cut.kept([e for e in earlier if not earlier[e].member.isdir()]).union(cut.taken)
@@ -211,7 +211,7 @@ class HeldState:
 
     def unchanged(self, stamps: Stamps) -> Stamps:
         """Return those of these files that the holder has. It blocks, and raises OSError."""
-        return _unchanged(list_state(self.folders, self.left_out), stamps)
+        return _unchanged(list_state(self.folders, self.left_out.__contains__), stamps)
 
     def _stamp(self, member: tarfile.TarInfo, draft: Path) -> None:
         """Set a time and a mode. An archive rounds times, but a sent file must still look sent."""
@@ -226,10 +226,6 @@ class HeldState:
         os.utime(draft / member.name, ns=(time_ns, time_ns), follow_symlinks=False)
         if not member.issym():
             (draft / member.name).chmod(mode & 0o777 | (0o700 if member.isdir() else 0o400))
-
-
-def _cut_of(data: bytes) -> Cut:
-    return msgspec.convert(json.loads(data), Cut)  # only `json` reads names that aren't UTF-8
 
 
 def _unchanged(files: Iterable[StateFile], stamps: Stamps) -> Stamps:

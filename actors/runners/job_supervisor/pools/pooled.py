@@ -9,6 +9,7 @@ Invariants
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, cast, get_args
@@ -24,6 +25,7 @@ from actors.runners.job_supervisor.pools.port import (
     HAS_LAST_STATE,
     PROGRESS_STREAM,
     End,
+    Events,
     Handover,
     left_behind,
 )
@@ -32,6 +34,7 @@ from actors.runners.job_supervisor.runner import Left
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _TRAIL_BYTES: Final = 1024 * 1024  # of the log between two updates of the trail
+_OWN_FIELDS: Final = ("kill_reason", "has_folder_terms", "unfinished")  # of `End`
 _TOO_SUDDEN: Final = "the job ended too suddenly to return the files since its last copy"
 
 
@@ -56,14 +59,20 @@ def _cause_in(text: str) -> tuple[ExitReason, str]:
 
 
 class Pooled:
-    """An unfinished attempt. `left` says that an earlier supervisor of this node has held it."""
+    """An unfinished attempt. Implements `Events` for the loop, and passes its key to `on_end`.
 
-    def __init__(self, attempt: Attempt, left: Left | None) -> None:
+    `left` says that an earlier supervisor of this node has held it.
+    """
+
+    def __init__(
+        self, attempt: Attempt, left: Left | None, on_end: Callable[[str], object]
+    ) -> None:
         self.attempt = attempt
+        self.missing, self.noted, self.warned = attempt.explain_wait, attempt.log_note, attempt.warn
         self.stop: Stop | None = None
-        self.has_started = False
-        self._started_at = 0.0
-        self.overdue: Stop | None = None  # applies if it turns out to be waiting still
+        self.if_waiting: Callable[[], None] | None = None  # its time to start is over
+        self._on_end = on_end
+        self._started_at: float | None = None
         launch = attempt.launch
         # Without its launch, an attempt's secrets are unknown and can't be masked.
         self._has_launch = not (
@@ -88,23 +97,31 @@ class Pooled:
         with suppress(OSError):  # the node tells a successor the same
             write_trail(self.attempt.directory, self._trail)
 
-    def handover(self, instance: str) -> Handover:
+    def handover(self, instance: str, events: Events) -> Handover:
         """Return what to ask of a pool that has just connected. Raises OSError."""
-        attempt = self.attempt
+        key, launch, directory = self.attempt.key, self.attempt.launch, self.attempt.directory
         if self._trail is None:
-            write_trail(attempt.directory, Trail(instance))
-            self._trail, may_start = Trail(instance), True
+            write_trail(directory, Trail(instance))
+            self._trail, is_new = Trail(instance), True
         else:
-            may_start = bool(instance) and instance == self._trail.instance and not self.has_started
-        return Handover(
-            attempt.key, attempt.launch, attempt.directory, self._position, may_start, instance
-        )
+            is_new = bool(instance) and instance == self._trail.instance and not self._started_at
+        may_start = is_new and not self.stop
+        return Handover(key, launch, directory, self._position, may_start, instance, events)
 
-    def started(self, ran_ms: int) -> None:
+    def waiting(self, text: str) -> None:
+        """Tell the node what it waits for."""
+        if not self._started_at:
+            self.attempt.waiting(text)
+            if self.if_waiting is not None and self.stop is None:
+                self.if_waiting()
+
+    def started(self, ran_ms: int, *, is_timed: bool = False) -> None:
         """Note that it runs."""
-        if not self.has_started:
-            self.has_started, self._started_at = True, time.monotonic() - ran_ms / 1000
+        if not self._started_at:
+            self._started_at = time.monotonic() - ran_ms / 1000
             self.attempt.started(_SPAWNED, time.time_ns() // 1_000_000 - max(0, ran_ms))
+        if is_timed or self.stop is not None:
+            self.attempt.lift_limits()
 
     def wrote(self, position: int, stream: int, data: bytes) -> None:
         """Log the part of a piece that is new."""
@@ -149,7 +166,7 @@ class Pooled:
     def _may_have_costly_files(self) -> bool:
         """Most jobs that get no folder and no GPU write nothing, even if they run for long."""
         work, pool = self.attempt.launch.work, self.attempt.launch.pool
-        if not (self.has_started and pool and pool.folder_terms and (work or pool.gpus)):
+        if not (self._started_at and pool and pool.folder_terms and (work or pool.gpus)):
             return False
         return 1000 * (time.monotonic() - self._started_at) >= pool.folder_terms.costly_after_ms
 
@@ -165,19 +182,8 @@ class Pooled:
         if not end.has_folder_terms and self._may_have_costly_files():
             attempt.warn(left_behind(_TOO_SUDDEN))
         attempt.unfinished = end.unfinished
-        attempt.ended(
-            end.reason,
-            end.detail,
-            code=end.code,
-            signal=end.signal,
-            cpu_ms=end.cpu_ms,
-            max_rss_bytes=end.max_rss_bytes,
-            obstacle=end.obstacle,
-            image=end.image,
-            artifacts_error=end.artifacts_error,
-            output_error=end.output_error,
-            warning=end.warning,
-            skipped_caches=end.skipped_caches,
-            lacks_state=self.has_started and not Path(attempt.directory, HAS_LAST_STATE).exists(),
-            left_in=hand_over_folder(attempt.directory, attempt.launch),
-        )
+        has_state = not self._started_at or Path(attempt.directory, HAS_LAST_STATE).exists()
+        left_in = hand_over_folder(attempt.directory, attempt.launch)
+        fields = {name: value for name, value in end._asdict().items() if name not in _OWN_FIELDS}
+        attempt.ended(**fields, lacks_state=not has_state, left_in=left_in)
+        self._on_end(attempt.key)

@@ -1,7 +1,7 @@
 """The port between the runner of pools and an engine, such as Ray or Kubernetes.
 
 The runner decides what is handed over, resumes logs and removes strays. An engine's `Pool` only
-carries out its requests, and reports to `Events` what the pool knows.
+carries out its requests, and reports what the pool knows. It has a thread of its own (`thread.py`).
 
 Rules
 1. A pool keeps an attempt's whole log, result, output and artifacts until `forget`.
@@ -41,6 +41,7 @@ class Handover(NamedTuple):
     position: int  # the runner has the log up to here
     may_start: bool
     instance: str  # from the `connected` on which `may_start` is based
+    events: Events
 
 
 class End(NamedTuple):
@@ -86,8 +87,8 @@ def left_behind(text: str) -> Notice:
     return Notice(FILES_LEFT, text, remedy)
 
 
-class Events(Protocol):
-    """Receives a pool's reports, in order. Call it from any thread but the supervisor's own."""
+class PoolEvents(Protocol):
+    """Receives a pool's reports, in order with those about its attempts."""
 
     def connected(self, version: str, instance: str = "") -> None:
         """The pool can be used, for the first time or after a problem; older holders are fenced.
@@ -105,39 +106,43 @@ class Events(Protocol):
         Report them before `connected`, so that a stray ends before its retry starts, and regularly.
         """
 
-    def waiting(self, key: str, text: str) -> None:
-        """An attempt has not started yet, and `text` says what it waits for."""
-
-    def missing(self, key: str, text: str) -> None:
-        """The pool has lost an attempt that may have run, and `text` says why its end is late."""
-
-    def started(self, key: str, ran_ms: int = 0) -> None:
-        """An attempt started this long ago."""
-
-    def wrote(self, key: str, position: int, stream: int, data: bytes) -> None:
-        """An attempt's log has this piece after `position` bytes of all streams together.
-
-        A jump in the positions is marked as a gap. This call blocks while the supervisor is behind.
-        """
-
-    def skipped(self, key: str, position: int, text: str) -> None:
-        """An attempt's log continues at `position`, after a gap that `text` explains."""
-
-    def noted(self, key: str, text: str) -> None:
-        """Add a sentence of JobD's own to an attempt's log."""
-
-    def warned(self, key: str, notice: Notice) -> None:
-        """Give an attempt a warning."""
-
-    def ended(self, key: str, end: End) -> None:
-        """An attempt has ended. Its log has been reported, and all of its files written."""
-
     def crashed(self, key: str, error: BaseException) -> None:
         """The work for an attempt has raised an unexpected exception."""
 
 
+class Events(Protocol):
+    """Receives what becomes of one attempt."""
+
+    def waiting(self, text: str) -> None:
+        """It has not started yet, and `text` says what it waits for."""
+
+    def missing(self, text: str) -> None:
+        """The pool has lost it, although it may have run, and `text` says why its end is late."""
+
+    def started(self, ran_ms: int, *, is_timed: bool = False) -> None:
+        """It started this long ago. `is_timed` says that the pool enforces both timeouts."""
+
+    def wrote(self, position: int, stream: int, data: bytes) -> None:
+        """Its log has this piece after `position` bytes of all streams together.
+
+        A jump in the positions is marked as a gap. This call blocks while the supervisor is behind.
+        """
+
+    def skipped(self, position: int, text: str) -> None:
+        """Its log continues at `position`, after a gap that `text` explains."""
+
+    def noted(self, text: str) -> None:
+        """Add a sentence of JobD's own to its log."""
+
+    def warned(self, notice: Notice) -> None:
+        """Give it a warning."""
+
+    def ended(self, end: End) -> None:
+        """It has ended. Its log has been reported, and all of its files written."""
+
+
 @contextmanager
-def working_for(key: str, events: Events) -> Iterator[None]:
+def working_for(key: str, events: PoolEvents) -> Iterator[None]:
     """Report an exception in the block as the crash of one attempt."""
     try:
         yield
@@ -146,11 +151,10 @@ def working_for(key: str, events: Events) -> Iterator[None]:
 
 
 class Pool(Protocol):
-    """One holder's connection to a pool. The supervisor's loop calls it, so no method may block."""
+    """One holder's connection to a pool. No method may block its event loop."""
 
-    @property
-    def enforces_timeouts(self) -> bool:
-        """Whether the pool applies `timeout` and `idle_timeout` exactly, without the runner."""
+    async def run(self) -> None:
+        """Stay connected until this is cancelled or fenced. Its end changes nothing at the pool."""
 
     def attach(self, handover: Handover) -> None:
         """Start an attempt if that is allowed and necessary, and report all that becomes of it."""
@@ -160,6 +164,3 @@ class Pool(Protocol):
 
     def forget(self, key: str) -> None:
         """Remove all that the pool has of an attempt. It may be unknown, or still running."""
-
-    def close(self) -> None:
-        """Disconnect and end all threads, but change nothing at the pool."""

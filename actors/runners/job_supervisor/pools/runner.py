@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import pkgutil
 from collections.abc import Callable, Collection, Sequence
+from functools import partial
 from typing import Final
 
 from actors.core.supervisor.log_record import STDOUT
@@ -21,15 +22,14 @@ from actors.core.supervisor.supervisor_protocol import (
     PoolProblem,
     PoolStatus,
 )
-from actors.model.notice import Notice
 from actors.runners.job_supervisor.attempt import NEVER, Attempt
 from actors.runners.job_supervisor.children import Children
 from actors.runners.job_supervisor.complaints import complain_of
 from actors.runners.job_supervisor.loop_calls import LoopCalls
 from actors.runners.job_supervisor.poller import Poller
 from actors.runners.job_supervisor.pools.pooled import Pooled, Stop
-from actors.runners.job_supervisor.pools.port import End, Pool
-from actors.runners.job_supervisor.pools.reports import Reports
+from actors.runners.job_supervisor.pools.port import End, Events, PoolEvents
+from actors.runners.job_supervisor.pools.thread import PoolThread, Reports
 from actors.runners.job_supervisor.runner import Left
 
 # Each engine is imported only by the supervisors that use it.
@@ -39,19 +39,12 @@ _ENGINES: Final = {
 }
 
 
-def _open_engine(frame: Configure, events: Reports) -> Pool:
-    """Return at once. The pool connects in the background, and reconnects until it is closed."""
-    pool: Pool = pkgutil.resolve_name(_ENGINES[frame.settings.kind])(frame, events)
-    return pool
-
-
-def _connection_of(frame: Configure) -> object:
-    """Return the parts of a frame whose change requires a new connection."""
-    return frame.cluster, frame.pool, frame.settings, frame.credentials, frame.epoch
+def _open_engine(frame: Configure, events: PoolEvents) -> PoolThread:
+    return PoolThread(pkgutil.resolve_name(_ENGINES[frame.settings.kind])(frame, events), events)
 
 
 class Pools:
-    """The attempts in one pool. Implements `PoolRunner`, and `Events` for the loop."""
+    """The attempts in one pool. Implements `PoolRunner`, and `PoolEvents` for the loop."""
 
     cgroup: CgroupMode = "none"  # the pool limits memory and CPU, not this process
 
@@ -59,13 +52,14 @@ class Pools:
         self,
         poller: Poller,
         _children: Children,
-        open_pool: Callable[[Configure, Reports], Pool] = _open_engine,
+        open_pool: Callable[[Configure, PoolEvents], PoolThread] = _open_engine,
     ) -> None:
         self._on_loop = LoopCalls(poller)
         self._open_pool = open_pool
         self._connection: object = None
-        self._opened: tuple[Pool, Reports] | None = None
-        self._pool: Pool | None = None  # while it can be used
+        self._reports = Reports(self._on_loop)
+        self._opened: PoolThread | None = None
+        self._pool: PoolThread | None = None  # while it can be used
         self._epoch = 0
         self._instance = ""
         self._status: PoolStatus | None = None
@@ -84,11 +78,11 @@ class Pools:
             if key not in self._kept or self._epoch not in (0, frame.epoch):
                 pooled.disown()  # another holder may have found it missing, or has finished it
         self._epoch = frame.epoch
-        if self._connection != _connection_of(frame):
+        connection = frame.cluster, frame.pool, frame.settings, frame.credentials, frame.epoch
+        if self._connection != connection:
             self._close()
-            self._connection = _connection_of(frame)
-            reports = Reports(self, self._on_loop)
-            self._opened = self._open_pool(frame, reports), reports
+            self._connection, self._reports = connection, Reports(self._on_loop)
+            self._opened = self._open_pool(frame, self._reports.to(self._deliver))
         elif self._status is not None:
             report(self._status)
 
@@ -100,14 +94,14 @@ class Pools:
         self._kept.clear()
 
     def _close(self) -> None:
-        for part in reversed(self._opened or ()):
-            part.close()
+        self._reports.close()
+        if self._opened is not None:
+            self._opened.close()
         self._connection = self._opened = self._pool = self._status = None
 
     def connected(self, version: str, instance: str = "") -> None:
         """Attach all unfinished attempts."""
-        assert self._opened is not None, "a closed pool reports nothing"
-        self._pool, self._instance = self._opened[0], instance
+        self._pool, self._instance = self._opened, instance
         for pooled in list(self._held.values()):
             if not pooled.attempt.crash:
                 pooled.attempt.guard(self._attach, pooled)
@@ -127,7 +121,21 @@ class Pools:
         assert self._opened is not None, "a closed pool reports nothing"
         for key in keys:
             if key not in self._kept and key not in self._held:
-                self._opened[0].forget(key)
+                self._opened.forget(key)
+
+    def crashed(self, key: str, error: BaseException) -> None:
+        """Fail an attempt after an unexpected exception, unless it has ended."""
+        if (pooled := self._held.get(key)) is not None:
+            pooled.attempt.crashed(error)
+        else:
+            complain_of(key, error)
+
+    def _deliver(self, call: Callable[[PoolEvents], object]) -> None:
+        call(self)
+
+    def _deliver_to(self, key: str, call: Callable[[Events], object]) -> None:
+        if (pooled := self._held.get(key)) is not None:
+            pooled.attempt.guard(call, pooled)
 
     # -- what the node wants
 
@@ -138,8 +146,9 @@ class Pools:
 
     def start(self, attempt: Attempt) -> None:
         """Hand an attempt over, or follow it again, as soon as the pool can be used."""
-        pooled = self._held[attempt.key] = Pooled(attempt, self._left.pop(attempt.key, None))
-        self._kept.add(attempt.key)
+        key = attempt.key
+        pooled = self._held[key] = Pooled(attempt, self._left.pop(key, None), self._held.pop)
+        self._kept.add(key)
         if self._pool is not None:
             self._attach(pooled)
         elif not pooled.may_have_run:
@@ -148,13 +157,14 @@ class Pools:
     def _attach(self, pooled: Pooled) -> None:
         assert self._pool is not None, "it is connected"
         key = pooled.attempt.key
+        events = self._reports.to(partial(self._deliver_to, key))
         try:
-            handover = pooled.handover(self._instance)
+            handover = pooled.handover(self._instance, events)
         except OSError as error:
             why = f"the spool can't be written ({error.strerror}); free some disk space"
-            self.ended(key, End("spawn", why))
+            pooled.ended(End("spawn", why))
             return
-        self._pool.attach(handover._replace(may_start=handover.may_start and not pooled.stop))
+        self._pool.attach(handover)
         if pooled.stop is not None:
             self._pool.kill(key, pooled.stop.text, pooled.stop.grace_s)
 
@@ -166,12 +176,12 @@ class Pools:
             return
         attempt.lift_limits()
         if reason == NOT_STARTED_IN_TIME and self._pool is None and pooled.may_have_run:
-            pooled.overdue = Stop(cause, reason, grace_s)  # it may have started unseen
-            return
+            pooled.if_waiting = partial(self.terminate, attempt, cause, reason, grace_s)
+            return  # it may have started unseen
         first = pooled.stop or Stop(cause, reason, grace_s)
         pooled.stop = first._replace(grace_s=min(first.grace_s, grace_s))
         if not pooled.may_have_run:
-            self.ended(attempt.key, End("killed"))
+            pooled.ended(End("killed"))
         elif self._pool is not None:
             self._pool.kill(attempt.key, pooled.stop.text, pooled.stop.grace_s)
 
@@ -200,59 +210,3 @@ class Pools:
 
     def on_time(self, now: float) -> None:
         """Do nothing."""
-
-    # -- what becomes of attempts
-
-    def waiting(self, key: str, text: str) -> None:
-        """Tell the node what an attempt waits for."""
-        pooled = self._held.get(key)
-        if pooled is not None and not pooled.has_started:
-            pooled.attempt.waiting(text)
-            if pooled.overdue is not None and pooled.stop is None:
-                self.terminate(pooled.attempt, *pooled.overdue)
-
-    def missing(self, key: str, text: str) -> None:
-        """Tell the node why a lost attempt hasn't ended yet."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.attempt.explain_wait(text)
-
-    def started(self, key: str, ran_ms: int = 0) -> None:
-        """Note that an attempt runs."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.started(ran_ms)
-            assert self._opened is not None, "a closed pool reports nothing"
-            if pooled.stop is not None or self._opened[0].enforces_timeouts:
-                pooled.attempt.lift_limits()
-
-    def wrote(self, key: str, position: int, stream: int, data: bytes) -> None:
-        """Log what an attempt wrote."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.wrote(position, stream, data)
-
-    def skipped(self, key: str, position: int, text: str) -> None:
-        """Mark a gap in an attempt's log."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.skipped(position, text)
-
-    def noted(self, key: str, text: str) -> None:
-        """Add a sentence to an attempt's log."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.attempt.log_note(text)
-
-    def warned(self, key: str, notice: Notice) -> None:
-        """Give an attempt a warning."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.attempt.warn(notice)
-
-    def ended(self, key: str, end: End) -> None:
-        """Report how an attempt has ended."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.ended(end)
-            del self._held[key]
-
-    def crashed(self, key: str, error: BaseException) -> None:
-        """Fail an attempt after an unexpected exception, unless it has ended."""
-        if (pooled := self._held.get(key)) is not None:
-            pooled.attempt.crashed(error)
-        else:
-            complain_of(key, error)

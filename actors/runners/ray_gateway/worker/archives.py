@@ -8,8 +8,9 @@ from __future__ import annotations
 import asyncio
 import io
 import os
+import posixpath
 import tarfile
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
@@ -25,9 +26,8 @@ _READ_BYTES: Final = 16 * 1024  # as much as `tarfile` copies at once
 class _Stream(io.RawIOBase):
     """A connection as a file, for another thread."""
 
-    def __init__(self, channel: Channel, part: str = "") -> None:
+    def __init__(self, channel: Channel) -> None:
         self._channel = channel
-        self._part = part  # the op of the frames that it writes
         self._loop = asyncio.get_running_loop()
         self._pieces = channel.pieces()
         self._piece = io.BytesIO()
@@ -44,7 +44,7 @@ class _Stream(io.RawIOBase):
         return data or self._piece.read(size)
 
     def write(self, data: Any, /) -> int:
-        self._wait(self._channel.send(self._part, bytes(data)))
+        self._wait(self._channel.send("artifacts", bytes(data)))
         return len(data)
 
 
@@ -85,32 +85,38 @@ def extract(
             (top / member.name).chmod(member.mode | 0o700)
 
 
-async def send_matches(
-    channel: Channel, part: str, wanted: Mapping[Path, Sequence[str]]
-) -> list[str]:
+async def send_matches(channel: Channel, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
     """Send the matches in each folder, and return the files' paths. Raises OSError, TarError."""
-    return await asyncio.to_thread(_pack, _Stream(channel, part), wanted)
+    return await asyncio.to_thread(_pack, _Stream(channel), wanted)
 
 
 def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
         for top, patterns in wanted.items():
-            if top.is_dir() and not top.is_symlink():  # else the job has removed its own directory
-                _add_matches(archive, top, Patterns(patterns))
+            _add_matches(archive, top, Patterns(patterns))
         return [member.name for member in archive.getmembers() if not member.isdir()]
 
 
 def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> None:
-    unreadable: list[str] = []
-    for path in _matches(top, patterns, unreadable):
+    paths = _inside(top, "")
+    while paths:
+        path = paths.pop()
         try:
-            archive.add(_source(top, path, patterns), path, recursive=False)
+            if patterns.covers(path):
+                archive.add(_source(top, path, patterns), path, recursive=False)
+            if patterns.may_cover_inside(path):
+                paths += _inside(top, path)
         except PermissionError:
-            unreadable.append(path)
-    for path in unreadable:  # the node skips a pipe, and reports its name
-        member = tarfile.TarInfo(path)
-        member.type = tarfile.FIFOTYPE
-        archive.addfile(member)
+            member = tarfile.TarInfo(path)
+            member.type = tarfile.FIFOTYPE  # the node skips a pipe, and reports its name
+            archive.addfile(member)
+
+
+def _inside(top: Path, path: str) -> list[str]:
+    """Return a folder's entries, the first one last. The job may have removed its own directory."""
+    folder = top / path
+    entries = folder.iterdir() if not folder.is_symlink() and folder.is_dir() else ()
+    return sorted((posixpath.join(path, entry.name) for entry in entries), reverse=True)
 
 
 def _source(top: Path, path: str, patterns: Patterns) -> Path:
@@ -121,22 +127,3 @@ def _source(top: Path, path: str, patterns: Patterns) -> Path:
         if target.is_relative_to(top.resolve()) and os.path.isfile(target):  # noqa: PTH113
             return target
     return place
-
-
-def _matches(top: Path, patterns: Patterns, unreadable: list[str]) -> Iterator[str]:
-    prefixes = [""]
-    while prefixes:
-        prefix = prefixes.pop()
-        try:
-            with os.scandir(top / prefix) as entries:
-                found = sorted((prefix + e.name, e.is_dir(follow_symlinks=False)) for e in entries)
-        except PermissionError:
-            if not prefix:
-                raise
-            unreadable.append(prefix.removesuffix("/"))
-            continue
-        for path, is_folder in found:
-            if patterns.covers(path):
-                yield path
-            if is_folder and patterns.may_cover_inside(path):
-                prefixes.append(f"{path}/")

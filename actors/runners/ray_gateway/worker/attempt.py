@@ -26,7 +26,6 @@ from actors.core.supervisor.machine_variables import machine_variables
 from actors.core.supervisor.pools.ray_memory import Weight
 from actors.core.text.sizes import size_text
 from actors.folders.environments import moved_warnings
-from actors.limits import PYTHON_INSTALL_S
 from actors.runners.fork_server.failure import take_failure
 from actors.runners.job_supervisor.environment import base_environment
 from actors.runners.ray_gateway.wire import (
@@ -73,23 +72,25 @@ class Attempt:
         self._heard_at = 0.0
         self._last_output = b""
 
-    async def run(self, given: bytes) -> None:
-        """Run it and report to the gateway. Raises OSError if the connection breaks."""
+    async def run(self, given: bytes, leaving: asyncio.Event) -> None:
+        """Run it, and evict it once its worker is `leaving`. Raises OSError without a gateway."""
+        evicting = asyncio.create_task(self._evict_when(leaving))
         try:
             try:
                 await self._prepare(given)
             except CannotStart as error:
                 self._report_end(_not_started(error))
             else:
-                await until_first(self._run(), self._obey())
+                await until_first(self._run(), self._obey(leaving))
             with suppress(Broken):  # the gateway closes the connection once it has the end
                 while True:
                     await self._channel.receive()
         finally:
+            evicting.cancel()
             self._home.remove()
 
-    def evict(self) -> None:
-        """Stop the job with its grace period, because its Ray worker is going away."""
+    async def _evict_when(self, leaving: asyncio.Event) -> None:
+        await leaving.wait()
         if self._process and not self._cause:  # Ray may have killed the worker for lack of memory
             self._report_weight(weigh())
         cause = {"reason": "lost", "detail": "its Ray worker was stopped"}
@@ -117,14 +118,14 @@ class Attempt:
             raise CannotStart(why, "files") from None
         self._environment |= self._home.variables
 
-    async def _obey(self) -> None:
+    async def _obey(self, leaving: asyncio.Event) -> None:
         while True:
             message, _ = await self._channel.receive()
             if message["op"] == "kill":
                 cause = {"reason": "killed", "kill_reason": message["reason"]}
                 self._stop(message["grace_s"], cause, is_ctrl_c=message["is_ctrl_c"])
             elif message["op"] == "evict":
-                self.evict()
+                leaving.set()
             else:
                 self._home.obey(message)
 
@@ -158,13 +159,15 @@ class Attempt:
         for stream in STREAMS:
             await self._wrote(stream, b"")
         end, ran_s = self._end_of(process), time.monotonic() - started_at
-        end["state_error"] = await self._send_state()
+        end["state_error"] = await self._home.send_state()
         if not self._cause and (damage := await self._home.dataset_damage()):
             end |= {"reason": "spawn", "obstacle": "files", "detail": damage}
         end["output_error"] = self._access.output_problem(self._home.output)
         output_bytes = 0 if end["output_error"] else await self._send_output()
-        end["artifacts_error"] = await self._send_artifacts(end)
-        others = await self._home.send_others(ran_s, None if self._cause else process.code)
+        code = None if self._cause else process.code
+        has_succeeded = (end["reason"], code) == ("exit", 0)
+        end["artifacts_error"] = await self._home.send_artifacts(has_succeeded=has_succeeded)
+        others = await self._home.send_others(ran_s, code)
         end |= {
             "warning": moved[0].message if moved else "",
             "other_files": others.taken,
@@ -212,11 +215,9 @@ class Attempt:
         self, argv: list[str], variables: dict[str, str]
     ) -> tuple[int | None, bytes]:
         process, self._last_output = self._spawn(argv, variables, os.devnull), b""
-        deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.stop, 0)
         try:
             await process.wait(lambda _, data: self._wrote(INSTALLER, data))
         finally:
-            deadline.cancel()
             self._process = None
         return process.code, self._last_output
 
@@ -277,24 +278,6 @@ class Attempt:
             while piece := file.read(PIECE_BYTES):
                 await self._channel.send("output", piece)
         return size
-
-    async def _send_state(self) -> str:
-        """Return why the saved state can't be sent, or an empty text."""
-        try:
-            if self._home.state is not None:
-                await self._home.state.send_last()
-        except OSError as error:
-            return str(error)
-        return ""
-
-    async def _send_artifacts(self, end: Message) -> str:
-        """Return why the artifacts can't be collected, or an empty text."""
-        has_succeeded = (end["reason"], end.get("code")) == ("exit", 0)
-        try:
-            await self._home.send_artifacts(has_succeeded=has_succeeded)
-        except (OSError, tarfile.TarError, RecursionError) as error:
-            return f"its artifacts can't be read on the Ray worker: {error}"
-        return ""
 
 
 def _not_started(error: CannotStart) -> Message:

@@ -28,7 +28,7 @@ from actors.runners.ray_gateway.worker.saved_state import SavedState, WrittenFil
 
 
 class Home:
-    """`variables` tell the job where its files are. The coroutines raise OSError and TarError."""
+    """`variables` tell the job where its files are."""
 
     def __init__(self, channel: Channel, launch: Launch, path: Path) -> None:
         self.path = path
@@ -37,7 +37,8 @@ class Home:
         self.variables = {"JOBD_OUTPUT": str(self.output)}
         state = launch["state"]
         self._left_out = left_out = set(state["left_out"] if state else ())
-        self.state = SavedState(channel, path, state["folders"], left_out) if state else None
+        skips = left_out.__contains__
+        self.state = SavedState(channel, path, state["folders"], skips) if state else None
         self._written = WrittenFiles(channel, path, left_out)
         self._others: OtherFiles | None = None
         self._channel = channel
@@ -49,7 +50,7 @@ class Home:
         self.in_use = ExitStack()
 
     async def fill(self, given: bytes) -> None:
-        """Write the job's input and files, and wait until the gateway lets the job start."""
+        """Write the job's input and files, and wait for `go`. Raises OSError, TarError."""
         channel, launch, work = self._channel, self._launch, self._work
         self.path.mkdir(0o700, exist_ok=True)
         work.mkdir(0o700)
@@ -116,24 +117,37 @@ class Home:
         found = [await asyncio.to_thread(each.damage) for each in self._datasets]
         return next(filter(None, found), "")
 
-    async def send_artifacts(self, *, has_succeeded: bool) -> None:
-        """Send the artifacts and a function's result, but no secret file."""
-        for file in self._secrets:
-            with suppress(FileNotFoundError, IsADirectoryError, NotADirectoryError):
-                file.unlink()
-        top = self.cwd.resolve() if self._launch["cwd"] else self.cwd
-        wanted = {top: self._launch["artifacts"]} if self._launch["artifacts"] else {}
-        if has_succeeded and (self.path / RESULT_FILES).exists():
-            wanted[self.path] = [RESULT_FILES]
-        if wanted:
-            self._sent = await send_matches(self._channel, "artifacts", wanted)
+    async def send_state(self) -> str:
+        """Send the saved state, or return why that fails."""
+        try:
+            if self.state is not None:
+                await self.state.send_last()
+        except OSError as error:
+            return str(error)
+        return ""
+
+    async def send_artifacts(self, *, has_succeeded: bool) -> str:
+        """Send the artifacts and a function's result, but no secret, or return why that fails."""
+        try:
+            for file in self._secrets:
+                with suppress(FileNotFoundError, IsADirectoryError, NotADirectoryError):
+                    file.unlink()
+            top = self.cwd.resolve() if self._launch["cwd"] else self.cwd
+            wanted = {top: self._launch["artifacts"]} if self._launch["artifacts"] else {}
+            if has_succeeded and (self.path / RESULT_FILES).exists():
+                wanted[self.path] = [RESULT_FILES]
+            if wanted:
+                self._sent = await send_matches(self._channel, wanted)
+        except (OSError, tarfile.TarError, RecursionError) as error:
+            return f"its artifacts can't be read on the Ray worker: {error}"
+        return ""
 
     async def send_others(self, ran_s: float, exit_code: int | None) -> LastCopy:
         """After the artifacts, send the other files. A job that was stopped has no `exit_code`."""
-        has_unmatched = bool(Patterns(self._launch["artifacts"]).unmatched(self._sent))
-        if self._others is None or not self._others.is_wanted(ran_s, exit_code, has_unmatched):
+        if self._others is None:
             return LastCopy()
-        return await self._others.send_last(set(self._sent), has_succeeded=exit_code == 0)
+        sent, unmatched = set(self._sent), Patterns(self._launch["artifacts"]).unmatched(self._sent)
+        return await self._others.send_last(sent, ran_s, exit_code, has_unmatched=bool(unmatched))
 
     def remove(self) -> None:
         """Delete the directory, and release the datasets and the environment."""

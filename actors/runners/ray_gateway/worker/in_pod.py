@@ -12,7 +12,6 @@ from shlex import join, quote
 
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS
 from actors.folders.state_archive import WORK
-from actors.limits import PYTHON_INSTALL_S
 from actors.runners.ray_gateway import ROOT
 from actors.runners.ray_gateway.worker.preparation import CannotStart, Preparation
 
@@ -20,12 +19,10 @@ from actors.runners.ray_gateway.worker.preparation import CannotStart, Preparati
 async def _run(argv: list[str], variables: dict[str, str]) -> tuple[int | None, bytes]:
     pipe, both = asyncio.subprocess.PIPE, asyncio.subprocess.STDOUT
     process = await asyncio.create_subprocess_exec(*argv, env=variables, stdout=pipe, stderr=both)
-    deadline = asyncio.get_running_loop().call_later(PYTHON_INSTALL_S, process.kill)
     output = b""
     while process.stdout and (data := await process.stdout.read(4096)):
         os.write(2, data)
         output = output[-4096:] + data
-    deadline.cancel()
     return await process.wait(), output
 
 

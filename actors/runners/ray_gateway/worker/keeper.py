@@ -41,21 +41,12 @@ async def _run(tls: ssl.SSLContext, request: bytes, leaving: asyncio.Event) -> s
         channel.post("claim", key=key, ticket=ticket)
         message, given = await channel.receive()
         attempt = Attempt(channel, message["launch"], Path(home), RayFacts(*facts))
-        evicting = asyncio.create_task(_evict(attempt, leaving))
-        try:
-            await attempt.run(given)
-        finally:
-            evicting.cancel()
+        await attempt.run(given, leaving)
     except OSError as error:
         return f"the connection between its Ray worker and the gateway broke ({error})"
     finally:
         channel.abort()
     return ""
-
-
-async def _evict(attempt: Attempt, leaving: asyncio.Event) -> None:
-    await leaving.wait()
-    attempt.evict()
 
 
 async def _serve() -> None:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
+import importlib.util
 import json
 import os
 import signal
 import sys
+import tempfile
 import time
 from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -28,14 +31,17 @@ from actors.runners.python.environments.choice import (
     installer_variables,
 )
 from actors.runners.python.environments.interpreters import is_own_version
+from actors.runners.ray_gateway import PACKAGES, ROOT
 from actors.runners.ray_gateway.wire import Broken, Packages, Program, Python
-from actors.runners.ray_gateway.worker import cache_folder, own_packages, python_command
+from actors.runners.ray_gateway.worker import cache_folder, python_command
 
 _PYTHON_JOB: Final = "actors.runners.ray_gateway.worker.python_job"
 _NO_UV: Final = (
     "the pool's machine needs uv to install a job's dependencies; run `pip install uv` there, "
     "or install the packages there and leave `dependencies` out"
 )
+_MSGSPEC: Final = "msgspec>=0.23"
+_NO_MSGSPEC: Final = "the function's annotations need msgspec; install it on the pool's machines"
 _NO_INDEX: Final = (
     "the pool can't reach the job's packages; set UV_DEFAULT_INDEX to an index that it can reach"
 )
@@ -48,8 +54,8 @@ class CannotStart(Exception):
 class Preparation(NamedTuple):
     """`variables` are the job's own, and gain those of its environment. `home` is its attempt's.
 
-    `run` runs an installer for `PYTHON_INSTALL_S` at most, and returns its exit code and the end
-    of its output. `say` adds a line to the job's log.
+    `run` runs an installer, and returns its exit code and the end of its output. `say` adds a line
+    to the job's log.
     """
 
     program: Program
@@ -79,18 +85,32 @@ class Preparation(NamedTuple):
         return self.program["argv"]
 
     async def _python(self, wanted: Python) -> list[str]:
-        job = [wanted, self.program["secrets"], str(own_packages.folder())]
+        # The uploaded packages fit only the holder's kind of Python.
+        own = ROOT / PACKAGES if (ROOT / PACKAGES / "msgspec").exists() else cache_folder(PACKAGES)
+        job = [wanted, self.program["secrets"], str(own)]
         (self.home / "job.json").write_text(json.dumps(job))
         if environment := await self._environment_for(wanted):
             self.variables["PATH"] = environment.with_programs(self.variables["PATH"])
         is_listed = any(each.startswith("msgspec") for each in wanted["dependencies"])
         is_needed = CONVERT in self.variables and is_own_version(wanted["versions"])
-        if is_needed and not is_listed and not own_packages.has_msgspec():
-            installer = python_command(sys.executable, own_packages.__name__)
-            await self._install(installer, os.environ | installer_variables(self.variables))
+        if is_needed and not (is_listed or own.exists() or importlib.util.find_spec("msgspec")):
+            await self._install_msgspec(own)
         self.variables["JOBD_IN_POOL"] = "1"
         interpreter = environment.interpreter if environment else sys.executable
         return [*python_command(interpreter, _PYTHON_JOB), str(self.home / "job.json")]
+
+    async def _install_msgspec(self, target: Path) -> None:
+        uv, pip = find_uv(), [sys.executable, "-m", "pip", "install"]
+        installer = [uv, "pip", "install", "--python", sys.executable] if uv else pip
+        variables = os.environ | installer_variables(self.variables)
+        target.parent.mkdir(0o700, parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=target.parent) as draft:
+            try:
+                await self._install([*installer, "--target", f"{draft}/new", _MSGSPEC], variables)
+            except CannotStart as error:
+                raise CannotStart(f"{_NO_MSGSPEC}. {error.args[0]}", "install") from None
+            with suppress(OSError):  # another job has been faster
+                Path(draft, "new").rename(target)
 
     async def _environment_for(self, wanted: Packages) -> Environment | None:
         """Return the job's environment once it is installed, or None if this Python will do."""
@@ -124,7 +144,10 @@ class Preparation(NamedTuple):
             await self.say(f"jobd: {step.outcome()} in {time.monotonic() - began:.1f}s\n".encode())
 
     async def _install(self, installer: list[str], variables: dict[str, str]) -> bytes:
-        code, output = await self.run(installer, variables)
+        try:
+            code, output = await asyncio.wait_for(self.run(installer, variables), PYTHON_INSTALL_S)
+        except asyncio.TimeoutError:  # noqa: UP041 - another class in Python 3.10
+            code, output = -signal.SIGKILL, b""
         if code == -signal.SIGKILL:
             why = f"the installation was killed, or took more than {PYTHON_INSTALL_S} s"
             raise CannotStart(why, "install")

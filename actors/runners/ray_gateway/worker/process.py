@@ -20,8 +20,8 @@ from actors.core.supervisor.stop_plan import StopRequest
 from actors.limits import LEFT_RUNNING_S
 from actors.runners.job_supervisor.commands.at_work import is_at_work, names_of, without_helpers
 from actors.runners.job_supervisor.commands.saving import Saving, plan_for
+from actors.runners.job_supervisor.process_tree import family_of, living
 from actors.runners.ray_gateway.wire import PIECE_BYTES, Launch, cancel
-from actors.runners.ray_gateway.worker.family import Processes, signal_family
 
 _KILL_AGAIN_S: Final = 0.05
 STREAMS: Final = (1, 2)
@@ -98,7 +98,7 @@ class Process:
                 self._saving = Saving(request, plan, time.monotonic())
             # SIGCONT follows, because a stopped process couldn't act on the signal.
             for number in (request.number, signal.SIGCONT):
-                _signal_all(number, self._saving.waiting if self._saving else ())
+                signal_family(os.getsid(0), number, self._saving.waiting if self._saving else ())
         self._kill_at = min(kill_at, self._kill_at or kill_at)
         self._changed.set()
 
@@ -125,7 +125,7 @@ class Process:
                 self.stop(self._launch["kill_grace_s"])
             wait_s = None if self._kill_at is None else self._kill_at - time.monotonic()
             if wait_s is not None and wait_s <= 0:
-                _signal_all(signal.SIGKILL)
+                signal_family(os.getsid(0), signal.SIGKILL)
                 wait_s = _KILL_AGAIN_S
             elif wait_s is not None and self._saving is not None:
                 wait_s = min(wait_s, self._take_turns(self._saving))
@@ -136,8 +136,7 @@ class Process:
     def _at_work(self) -> list[int]:
         session, streams = os.getsid(0), (self._leader.stdout, self._leader.stderr)
         pipes = [pipe.fileno() for pipe in streams if pipe is not None and not pipe.closed]
-        rest = (pid for pid in Processes().family(session) if pid not in (os.getpid(), session))
-        return [pid for pid in rest if is_at_work(pid, session, pipes)]
+        return [pid for pid in _kept_in(session) if is_at_work(pid, session, pipes)]
 
     def _take_turns(self, saving: Saving) -> float:
         """Signal the processes whose turn has come, and return the time until the next look."""
@@ -165,9 +164,23 @@ class Process:
                     self.max_rss_bytes = usage.ru_maxrss * 1024
 
 
-def _signal_all(number: int, spared: Collection[int] = ()) -> None:
-    session = os.getsid(0)
-    signal_family(session, number, spared=(os.getpid(), session, *spared))
+def _kept_in(session: int) -> list[int]:
+    """Return a session's processes and their descendants, but not its leader or this process."""
+    family = family_of(living(), lambda row: row.session == session)
+    return [row.pid for row in family if row.pid not in (os.getpid(), session)]
+
+
+def signal_family(session: int, number: int, spared: Collection[int] = ()) -> bool:
+    """Signal the processes that a keeper has started. Return whether there were any.
+
+    Parents come first, or a shell could outlive its child and go on to its next command.
+    """
+    is_any = False
+    for pid in (pid for pid in _kept_in(session) if pid not in spared):
+        with suppress(OSError):
+            os.kill(pid, number)
+            is_any = True
+    return is_any
 
 
 async def _copy(stream: int, pipe: IO[bytes] | None, wrote: Wrote) -> None:

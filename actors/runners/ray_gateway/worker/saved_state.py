@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import tarfile
-from collections.abc import Container, Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable
 from itertools import chain
 from pathlib import Path
 from typing import Final
@@ -24,11 +23,11 @@ class SavedState:
     part = STATE
 
     def __init__(
-        self, channel: Channel, home: Path, folders: Iterable[str], left_out: Container[str]
+        self, channel: Channel, home: Path, folders: Iterable[str], skips: Callable[[str], bool]
     ) -> None:
         self._channel = channel
         self._folders = {name: home / name for name in folders}
-        self._left_out = left_out
+        self._skips = skips
         self._sent: Stamps = {}  # the files that the gateway's copy is known to have
         self._at_start: dict[str, int] = {}
         self._drafted: Stamps = {}
@@ -42,7 +41,7 @@ class SavedState:
 
     def _change_times(self) -> dict[str, int]:
         """Unlike its time of modification, a job can't restore this time of a file."""
-        files = list_state(self._folders, self._left_out)
+        files = list_state(self._folders, self._skips)
         return {each.member.name: each.source.lstat().st_ctime_ns for each in files}
 
     async def send_last(self) -> None:
@@ -58,7 +57,7 @@ class SavedState:
         self._sent = {}
 
     async def _files(self) -> list[StateFile]:
-        return await asyncio.to_thread(list_state, self._folders, self._left_out)
+        return await asyncio.to_thread(list_state, self._folders, self._skips)
 
     async def look(self) -> Stamps:
         """Return the size and the time of each file."""
@@ -103,7 +102,9 @@ class WrittenFiles(SavedState):
     part = OTHER
 
     def __init__(self, channel: Channel, home: Path, left_out: set[str]) -> None:
-        super().__init__(channel, home, [WORK], _Unsearched(left_out))
+        super().__init__(
+            channel, home, [WORK], lambda name: name in left_out or is_replaceable(name)
+        )
         self.reservations: asyncio.Queue[tuple[float, int]] = asyncio.Queue()
         self.given: Stamps = {}
 
@@ -123,13 +124,3 @@ class WrittenFiles(SavedState):
         """Ask the gateway for a turn."""
         self._channel.post("reserve", size_bytes=size_bytes)
         return await self.reservations.get()
-
-
-@dataclass
-class _Unsearched:
-    """Some paths, and all packages."""
-
-    paths: set[str]
-
-    def __contains__(self, path: object) -> bool:
-        return path in self.paths or is_replaceable(str(path))

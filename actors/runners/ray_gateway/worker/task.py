@@ -20,7 +20,7 @@ from typing import Final
 
 from actors.folders.removing import remove_tree
 from actors.runners.ray_gateway.worker import KEEPER_NAME, RayFacts, python_command
-from actors.runners.ray_gateway.worker.family import signal_family
+from actors.runners.ray_gateway.worker.process import signal_family
 
 # A worker process that exits kills its direct children. The shell takes that kill for the keeper.
 _SHIELD: Final = ("/bin/sh", "-c", '"$@"; exit', KEEPER_NAME)
@@ -72,6 +72,7 @@ class Keeper:
         """Kill the keeper and all that it has started."""
         while signal_family(self._process.pid, signal.SIGKILL):
             time.sleep(0.01)
+        self._process.kill()
         self._process.communicate()
 
 

@@ -14,16 +14,17 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager, suppress
 from email.utils import parsedate_to_datetime
-from functools import partial
-from typing import Any, Final, NamedTuple, TypeVar
+from functools import cached_property, partial
+from typing import Any, Final, TypeVar
 
 import aiohttp
 import msgspec
 
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
-from actors.limits import KUBERNETES_REQUESTS
+from actors.limits import KUBERNETES_LOG_STREAMS, KUBERNETES_REQUESTS, KUBERNETES_TRANSFERS
 from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.runners.job_supervisor.pools.kubernetes.access import Access, read_access
+from actors.runners.ray_gateway.wire import until_first
 
 _T = TypeVar("_T")
 
@@ -38,14 +39,7 @@ _FORBIDDEN: Final = re.compile(r'is forbidden: User ".*" cannot \w+ resource')
 _STDIN, _STDOUT, _STDERR, _STATUS = range(4)  # the channels of `exec`
 ROLE_REMEDY: Final = "bind the role from JobD's Kubernetes guide to the pool's user"
 
-Take = Callable[[bytes], Awaitable[object]]  # receives the stdout of a command
-
-
-class Executed(NamedTuple):
-    """The result of a command in a container."""
-
-    code: int
-    errors: str  # the beginning of its stderr
+Take = Callable[[bytes], object]  # receives the next piece of an output
 
 
 class _Cause(msgspec.Struct):
@@ -70,17 +64,20 @@ class Api:
         self.server = ""
         self.namespace = ""
         self.was_forbidden = False  # whether a request has lacked a permission
+        self.log_streams = asyncio.Semaphore(KUBERNETES_LOG_STREAMS)
+        self.log_polls = asyncio.Semaphore(KUBERNETES_TRANSFERS)
         self._settings = settings
-        self._session = aiohttp.ClientSession(
-            connector=aiohttp.TCPConnector(limit=0),  # each kind of connection has its own bound
-            cookie_jar=aiohttp.DummyCookieJar(),
-        )
         self._requests = asyncio.Semaphore(KUBERNETES_REQUESTS)
         self._reading = asyncio.Lock()
         self._access: tuple[Access, ssl.SSLContext] | PoolError | None = None
         self._read_at = 0.0
         self._is_doubted = False
         self._clock_offset = 0.0
+
+    @cached_property
+    def _session(self) -> aiohttp.ClientSession:
+        connector = aiohttp.TCPConnector(limit=0)  # each kind of connection has its own bound
+        return aiohttp.ClientSession(connector=connector, cookie_jar=aiohttp.DummyCookieJar())
 
     async def close(self) -> None:
         """Close all connections."""
@@ -125,7 +122,7 @@ class Api:
             raise
 
     async def stream(
-        self, path: str, query: Mapping[str, str], silent_s: float, take: Callable[[bytes], None]
+        self, path: str, query: Mapping[str, str], silent_s: float, take: Take
     ) -> None:
         """Pass on the body of a response as it arrives. The caller bounds the number of streams."""
         async with self._response("GET", path, query, None, silent_s) as response:
@@ -139,8 +136,8 @@ class Api:
         stdin: Iterable[bytes],
         take: Take,
         silent_s: float,
-    ) -> Executed:
-        """Run a command in a container, and pass on its stdout. The caller bounds their number."""
+    ) -> tuple[int, str]:
+        """Run a command in a Pod, pass on its stdout, and return its exit code and stderr."""
 
         async def connect(url: str, options: dict[str, Any]) -> aiohttp.ClientWebSocketResponse:
             try:
@@ -156,7 +153,7 @@ class Api:
 
         with self._translated():
             async with asyncio.timeout(RESPONSE_S):
-                socket = await self._authorized(path, connect)
+                socket = await self._authorized(f"{path}/exec", connect)
             async with socket, asyncio.timeout(silent_s) as silence:
                 return await _converse(socket, stdin, take, silence, silent_s)
 
@@ -275,19 +272,20 @@ async def _converse(
     take: Take,
     silence: asyncio.Timeout,
     silent_s: float,
-) -> Executed:
+) -> tuple[int, str]:
     def progressed() -> None:
         if not silence.expired():
             silence.reschedule(asyncio.get_running_loop().time() + silent_s)
 
-    async def send() -> None:
+    async def send() -> tuple[int, str]:
         with suppress(aiohttp.ClientError, ConnectionError):  # the command's status says why
             for piece in stdin:
                 await socket.send_bytes(bytes([_STDIN]) + piece)
                 await asyncio.sleep(0)
                 progressed()
+        return await asyncio.Future()  # only an unreadable `stdin` ends the command early
 
-    async def receive() -> Executed:
+    async def receive() -> tuple[int, str]:
         errors = b""
         async for message in socket:
             if message.type != aiohttp.WSMsgType.BINARY or len(message.data) < 2:
@@ -295,22 +293,14 @@ async def _converse(
             progressed()
             channel, data = message.data[0], message.data[1:]
             if channel == _STDOUT:
-                await take(data)
+                take(data)
             elif channel == _STDERR:
                 errors = (errors + data)[:_ERROR_BYTES]
             elif channel == _STATUS:
-                return Executed(_exit_code(_status_of(data)), errors.decode(errors="replace"))
+                return _exit_code(_status_of(data)), errors.decode(errors="replace")
         raise RejectedError(502, "`exec` was disconnected before its command ended")
 
-    sending, receiving = asyncio.create_task(send()), asyncio.create_task(receive())
-    try:
-        await asyncio.wait([sending, receiving], return_when=asyncio.FIRST_COMPLETED)
-        if sending.done():
-            sending.result()  # raises if `stdin` can't be read
-        return await receiving
-    finally:
-        sending.cancel()
-        receiving.cancel()
+    return await until_first(send(), receive())
 
 
 def _status_of(data: bytes) -> _Status:

@@ -29,6 +29,7 @@ from __future__ import annotations
 import asyncio
 import math
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -46,7 +47,7 @@ from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.runners.job_supervisor.pools.kubernetes import outcome, programs, signals
 from actors.runners.job_supervisor.pools.kubernetes.api import Api
 from actors.runners.job_supervisor.pools.kubernetes.holding import Holding
-from actors.runners.job_supervisor.pools.kubernetes.log import UNREAD_END, LogConnections, PodLog
+from actors.runners.job_supervisor.pools.kubernetes.log import UNREAD_END, PodLog
 from actors.runners.job_supervisor.pools.kubernetes.manifest import (
     Holder,
     Json,
@@ -68,13 +69,8 @@ from actors.runners.job_supervisor.pools.kubernetes.script import ROOT, TOP, sto
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.pools.kubernetes.transfers import Collected, Transfers
 from actors.runners.job_supervisor.pools.kubernetes.witness import Witness
-from actors.runners.job_supervisor.pools.port import (
-    CTRL_C_KILL,
-    PROGRESS_STREAM,
-    End,
-    Events,
-    Handover,
-)
+from actors.runners.job_supervisor.pools.port import CTRL_C_KILL, PROGRESS_STREAM, End, Handover
+from actors.runners.ray_gateway.wire import until_first
 
 _SECRETS: Final = "/api/v1/namespaces/{}/secrets"
 _FIRST_PAUSE_S: Final = 0.5  # after a failed request; it doubles up to `_LOOK_S`
@@ -84,20 +80,19 @@ _RESCUE_S: Final = 1.0
 _LAST_LINES_S: Final = 3.0
 
 
-class Cluster(NamedTuple):
+class Cluster:
     """The parts that all attempts of a pool share. `usable` is set while there is no problem."""
 
-    holder: Holder
-    settings: KubernetesSettings
-    events: Events
-    usable: asyncio.Event
-    api: Api
-    holding: Holding
-    pods: Pods
-    sidecars: Sidecars
-    logs: LogConnections
-    quota: QuotaQueue
-    pace: Pace
+    def __init__(
+        self, holder: Holder, settings: KubernetesSettings, changed: Callable[[Pod, str], None]
+    ) -> None:
+        self.holder, self.settings, self.api = holder, settings, Api(settings)
+        self.usable = asyncio.Event()
+        self.holding = Holding(self.api, holder)
+        self.pods = Pods(self.api, holder, changed)
+        self.sidecars = Sidecars(self.api)
+        self.quota = QuotaQueue()
+        self.pace = Pace()
 
 
 class _Stop(NamedTuple):
@@ -112,11 +107,12 @@ class PodAttempt:
         self.changed = asyncio.Event()
         self._cluster = cluster
         self._handover = handover
-        self._key, self._launch = handover.key, handover.launch
+        self._key, self._launch, self._events = handover.key, handover.launch, handover.events
         self._may_create = handover.may_start
         self._place = Place.of(self._key, self._launch, self.changed)
         self._is_created = self._is_released = self._has_files = self._has_plan = False
         self._stop: _Stop | None = None
+        self._is_killed = asyncio.Event()
         self._sent_stop: _Stop | None = None
         self._expire_at = NEVER  # then the kubelet has to stop the job
         self._ended_as: End | None = None  # if this task has ended the Pod
@@ -128,7 +124,7 @@ class PodAttempt:
         self._failing_since = NEVER
         self._has_complained = False
         self._unfetched: tuple[float, _Stop | None] | None = None  # at the first failed fetch
-        self._started_at: float | None = None
+        self._started_at = 0.0
         self._log: PodLog | None = None
         self._state: PodState | None = None
         self._files: PodFiles | None = None
@@ -143,6 +139,7 @@ class PodAttempt:
     def kill(self, reason: str, grace_s: float) -> None:
         """Have the attempt ended."""
         self._stop = _Stop(reason, grace_s)
+        self._is_killed.set()
         self.changed.set()
 
     async def run(self) -> End:
@@ -186,7 +183,7 @@ class PodAttempt:
             self._wait_for(f"a request about its Pod keeps failing: {error}")
         elif not self._has_complained:
             self._has_complained = True
-            self._cluster.events.noted(self._key, f"a request about its Pod keeps failing: {error}")
+            self._events.noted(f"a request about its Pod keeps failing: {error}")
         if self._stop and self._seen and self._seen.container(JOB).state.terminated:
             return End("killed", kill_reason=self._stop.reason)
         return None
@@ -204,8 +201,10 @@ class PodAttempt:
         if (since := job.running or job.terminated) and since.started_at and self._log is None:
             self._started(pod, since.started_at.timestamp())
         now, is_expired = self._cluster.api.now(), self._ended_as is not None
-        if self._is_costly(now) and outcome.is_leaving(pod, now, is_expired=is_expired):
-            return await self._rescue(pod)
+        files, ran_s = self._files, max(0, now - self._started_at)
+        is_leaving = outcome.is_leaving(pod, now, is_expired=is_expired)
+        if is_leaving and files is not None and ran_s >= files.others.costly_after_s:
+            return await self._rescue(pod, files, ran_s)
         if outcome.has_result(pod):
             return await self._collect(pod)
         if outcome.awaits_cause(pod) and self._stop is None:
@@ -319,22 +318,12 @@ class PodAttempt:
                 self._wait_for("its input and files are being copied into its Pod")
                 state = await asyncio.to_thread(state_for_pod, self._handover) if has_state else ()
                 copying = self._transfers(pod).copy_in(self._launch, entries, state)
-                if not await self._unless_stopped(asyncio.ensure_future(copying)):
-                    return 0
+                await until_first(copying, self._is_killed.wait())
         except (CopyError, JobdError, OSError) as error:
             why = f"its files can't be copied into its Pod: {error}"
             return await self._give_up(pod, End("spawn", why, obstacle="files"))
         self._has_files = True
         return 0
-
-    async def _unless_stopped(self, work: asyncio.Future[None]) -> bool:
-        """Wait for long work. Abandon it and return False if the attempt is killed meanwhile."""
-        try:
-            while self._stop is None and not work.done():
-                await asyncio.wait([work], timeout=_FIRST_PAUSE_S)
-            return work.done() and work.result() is None
-        finally:
-            work.cancel()
 
     def _transfers(self, pod: Pod) -> Transfers:
         return Transfers(self._cluster.sidecars, pod)
@@ -377,22 +366,20 @@ class PodAttempt:
     def _wait_for(self, text: str) -> None:
         if text != self._waits_for:
             self._waits_for = text
-            self._cluster.events.waiting(self._key, text)
+            self._events.waiting(text)
 
     # -- while the job runs
 
     def _started(self, pod: Pod, started_at: float) -> None:
         cluster, self._started_at = self._cluster, started_at
         ran_s = cluster.api.now() - started_at - 1  # the time of the start is rounded down
-        cluster.events.started(self._key, int(max(0, ran_s) * 1000))
+        self._events.started(int(max(0, ran_s) * 1000))
         if pod.failed_pull:
-            cluster.events.warned(self._key, copy_notice(pod))
-        self._log = PodLog(
-            cluster.api, cluster.logs, cluster.events, self._handover, pod, started_at
-        )
+            self._events.warned(copy_notice(pod))
+        self._log = PodLog(cluster.api, self._handover, pod, started_at)
         if self._launch.checkpoint:
-            self._state = PodState(cluster.sidecars, cluster.events, self._handover, pod)
-        self._files = PodFiles(cluster.sidecars, cluster.events, self._handover, pod, cluster.pace)
+            self._state = PodState(self._transfers(pod), self._handover)
+        self._files = PodFiles(self._transfers(pod), self._handover, cluster.pace)
         if pod.container(JOB).state.running:
             self._log.follow(cluster.usable)
 
@@ -434,12 +421,7 @@ class PodAttempt:
 
     # -- after the job has ended
 
-    def _is_costly(self, now: float) -> bool:
-        if self._files is None or self._started_at is None:
-            return False
-        return self._files.others.is_wanted(max(0, now - self._started_at), None, False)
-
-    async def _rescue(self, pod: Pod) -> float:
+    async def _rescue(self, pod: Pod, files: PodFiles, ran_s: float) -> float:
         """Fetch the files of a Pod that is being evicted, once its job has stopped."""
         await self._send_plan(pod, self._launch.kill_grace_ms / 1000)
         if self._last_copy is None:
@@ -448,9 +430,8 @@ class PodAttempt:
                 return _RESCUE_S
             if self._state is not None:
                 await self._state.fetch_last()
-            assert self._files is not None, "its job has started"
             artifacts, _ = await self._fetch_artifacts(pod)  # or else they are among the others
-            self._last_copy = await self._files.fetch_last(artifacts, has_succeeded=False)
+            self._last_copy = await files.fetch_last(artifacts, ran_s, None)
         await self._cluster.sidecars.run(pod, ("saved",))  # the sidecar may now exit
         return _RESCUE_S
 
@@ -477,8 +458,15 @@ class PodAttempt:
         end = (
             End("lost", output_error) if output_error else outcome.result(pod, self._launch, cause)
         )
-        if sidecar.running or (sidecar.terminated and not sidecar.terminated.exit_code):
-            self._last_copy = await self._fetch_others(pod, artifacts, None if cause else end.code)
+        job = pod.container(JOB).state.terminated
+        if sidecar.running and self._files and job and job.finished_at:
+            ran_s, code = (
+                job.finished_at.timestamp() - self._started_at,
+                None if cause else end.code,
+            )
+            self._last_copy = await self._files.fetch_last(artifacts, max(0, ran_s), code)
+        elif sidecar.terminated and not sidecar.terminated.exit_code:  # it has found no such files
+            self._last_copy = LastCopy()
         end = programs.with_failure(end, self._launch, output)
         return end._replace(artifacts_error=artifacts_error)
 
@@ -493,16 +481,6 @@ class PodAttempt:
         except (CopyError, OSError) as error:
             return Collected(), _uncopied("artifacts", error)
 
-    async def _fetch_others(self, pod: Pod, artifacts: Collected, code: int | None) -> LastCopy:
-        """A sidecar that has exited has found no such files."""
-        files, job = self._files, pod.container(JOB).state.terminated
-        if not (files and job and job.finished_at and pod.container(SIDECAR).state.running):
-            return LastCopy()
-        ran_s = max(0, job.finished_at.timestamp() - (self._started_at or 0))
-        if not files.others.is_wanted(ran_s, code, artifacts.has_unmatched):
-            return LastCopy()
-        return await files.fetch_last(artifacts, has_succeeded=code == 0)
-
     def _pause_after(self, pod: Pod, problem: str) -> float:
         """Return the time until the next try to fetch a Pod's files, or 0 to give them up."""
         now, most_s = time.monotonic(), limits.KUBERNETES_FETCH_S
@@ -512,8 +490,8 @@ class PodAttempt:
                 f"{problem}; JobD tries again for {most_s // 60} minutes, and meanwhile the Pod "
                 f"{pod.metadata.name} has the files in {TOP}/{ROOT}jobd of its container {SIDECAR}"
             )
-            self._cluster.events.noted(self._key, text)
-            self._cluster.events.missing(self._key, text)
+            self._events.noted(text)
+            self._events.missing(text)
         since, stop = self._unfetched
         pause_s = min(max(_LOOK_S, (now - since) / 2), since + most_s - now)
         return max(0, pause_s) if stop == self._stop else 0  # a new kill ends the wait
@@ -527,12 +505,12 @@ class PodAttempt:
             with suppress(PoolError, RejectedError, TimeoutError):
                 await asyncio.wait_for(self._finish_log(), _LAST_LINES_S)
         elif self._seen is None and not self._may_create:
-            self._cluster.events.noted(self._key, UNREAD_END)
+            self._events.noted(UNREAD_END)
         end = self._ended_as or outcome.loss(pod or self._seen, is_gone=pod is None)
         if end.obstacle == "install" and pod is not None:
             with suppress(PoolError, RejectedError):
                 log = await self._cluster.pods.installer_log(pod)
-                self._cluster.events.wrote(self._key, 0, PROGRESS_STREAM, log)
+                self._events.wrote(0, PROGRESS_STREAM, log)
         end = programs.with_image_remedy(end, self._launch)
         is_unstarted = end.reason == "lost" and self._witness.never_ran
         return end._replace(obstacle=NOT_STARTED) if is_unstarted else end

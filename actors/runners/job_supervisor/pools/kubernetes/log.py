@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Final, Literal
 
 from actors.core.supervisor.log_record import STDOUT
-from actors.limits import KUBERNETES_LOG_STREAMS, KUBERNETES_SHORT_LOG_BYTES, KUBERNETES_TRANSFERS
+from actors.limits import KUBERNETES_SHORT_LOG_BYTES
 from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
 from actors.runners.job_supervisor.pools.kubernetes.api import RESPONSE_S, Api
 from actors.runners.job_supervisor.pools.kubernetes.kubelet_log import KubeletLog
@@ -30,7 +30,8 @@ from actors.runners.job_supervisor.pools.kubernetes.log_reader import Sink
 from actors.runners.job_supervisor.pools.kubernetes.pod import JOB, SIDECAR, Pod
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import query_of
 from actors.runners.job_supervisor.pools.kubernetes.volume_log import VolumeLog
-from actors.runners.job_supervisor.pools.port import Events, Handover
+from actors.runners.job_supervisor.pools.port import Handover
+from actors.runners.ray_gateway.wire import cancel
 
 UNREAD_END: Final = "lines may be missing here: the end of the log can't be read from the Pod"
 _AGAIN_S: Final = 1.0
@@ -39,38 +40,19 @@ _SILENT_S: Final = 120.0  # twice as long as the sidecar follows a silent log
 _SUMMARY: Final = re.compile(r"log (\d{1,16}) ")  # begins a sidecar's termination message
 
 
-class LogConnections:
-    """The bounds on the connections for all logs of a pool."""
-
-    def __init__(self) -> None:
-        self.streams = asyncio.Semaphore(KUBERNETES_LOG_STREAMS)
-        self.polls = asyncio.Semaphore(KUBERNETES_TRANSFERS)
-
-
 class PodLog:
     """The log of one attempt. `started_at` is the job's start, by the cluster's clock."""
 
-    def __init__(
-        self,
-        api: Api,
-        connections: LogConnections,
-        events: Events,
-        handover: Handover,
-        pod: Pod,
-        started_at: float,
-    ) -> None:
+    def __init__(self, api: Api, handover: Handover, pod: Pod, started_at: float) -> None:
         self._api = api
-        self._connections = connections
-        self._events = events
-        self._key = handover.key
+        self._events = handover.events
         self._pod = pod
         self._position = handover.position  # the log has been reported up to here
         self._is_in_line: bool | None = None  # an earlier supervisor may have left a line open
         self._is_finished = False
         self._following: asyncio.Task[None] | None = None
-        self._noted = partial(events.noted, handover.key)
         self._kubelet_log = partial(KubeletLog, api, pod, handover.directory, started_at)
-        first = Sink(self._wrote_first, self._skipped_first, self._noted)
+        first = Sink(self._wrote_first, self._skipped_first, self._events.noted)
         self._first = self._kubelet_log(first, self._position)
         self._first.is_watched = handover.may_start
         self._volume: VolumeLog | None = None
@@ -90,7 +72,7 @@ class PodLog:
         """Report the rest of the log of a job that has ended. Raises PoolError, RejectedError."""
         await self._first.run_out()
         await self.close()
-        async with self._connections.polls:
+        async with self._api.log_polls:
             if self._volume is None:
                 ended = pod.container(JOB).state.terminated
                 await self._first.finish(ended.finished_at if ended else None)
@@ -110,21 +92,20 @@ class PodLog:
         else:
             is_whole = self._is_finished or self._first.has_ended
         if not is_whole:
-            self._noted(UNREAD_END)
+            self._events.noted(UNREAD_END)
 
     async def close(self) -> None:
         """Stop following the log."""
         if self._following is not None:
-            self._following.cancel()
-            await asyncio.wait([self._following])
+            await cancel(self._following)
 
     async def _follow(self, usable: asyncio.Event) -> None:
         while await usable.wait():
-            volume, follows = self._volume, not self._connections.streams.locked()
+            volume, follows = self._volume, not self._api.log_streams.locked()
             if volume is not None and volume.has_ended:
                 return
             with suppress(PoolError, RejectedError):
-                async with self._connections.streams if follows else self._connections.polls:
+                async with self._api.log_streams if follows else self._api.log_polls:
                     if volume is None:
                         await self._first.read(follows=follows)
                     else:
@@ -169,12 +150,9 @@ class PodLog:
     async def _read_volume(
         self, volume: VolumeLog, mode: Literal["follow", "poll", "rest"]
     ) -> None:
-        async def take(data: bytes) -> None:
-            volume.feed(data)
-
         volume.begin()
         query = query_of(("log", volume.position, mode), has_stdin=False)
-        code, errors = await self._api.execute(f"{self._pod.path}/exec", query, (), take, _SILENT_S)
+        code, errors = await self._api.execute(self._pod.path, query, (), volume.feed, _SILENT_S)
         if code or not volume.has_caught_up:
             raise RejectedError(502, errors or "the sidecar's log has arrived incomplete")
 
@@ -200,13 +178,13 @@ class PodLog:
     # -- the reports
 
     def _sink(self, start: int) -> Sink:
-        return Sink(partial(self._wrote, start), partial(self._skipped, start), self._noted)
+        return Sink(partial(self._wrote, start), partial(self._skipped, start), self._events.noted)
 
     def _wrote(self, start: int, position: int, data: bytes) -> None:
         position += start
         if new := data[max(0, self._position - position) :]:
             self._position, self._is_in_line = position + len(data), not new.endswith(b"\n")
-            self._events.wrote(self._key, self._position - len(new), STDOUT, new)
+            self._events.wrote(self._position - len(new), STDOUT, new)
 
     def _skipped(self, start: int, position: int, text: str) -> None:
         """One missing byte becomes a newline, if two halves could look like one line."""
@@ -216,5 +194,5 @@ class PodLog:
             self._wrote(0, self._position, newline)
         after = newline if self._is_in_line is None else b""
         self._position = end - len(after)
-        self._events.skipped(self._key, self._position, text)
+        self._events.skipped(self._position, text)
         self._wrote(0, self._position, after)

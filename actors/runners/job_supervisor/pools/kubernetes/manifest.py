@@ -121,7 +121,8 @@ def pod_manifest(
     job = _started_in(directory, job)
     if policy := "Never" if failed_pull else _pull_policy(settings, container):
         job[_POLICY] = policy
-    user = _user_in(spec["securityContext"] | job.get("securityContext", {}))
+    context = spec["securityContext"] | job.get("securityContext", {})
+    user = {field: value for field, value in context.items() if field.startswith("runAs")}
     job = _merged(_confined(user), job)
     job.setdefault("lifecycle", {}).setdefault("preStop", _holding_back(launch))
     signpost = f"[jobd] the output continues in `kubectl logs {name} -c {SIDECAR}`"
@@ -150,12 +151,8 @@ def pod_manifest(
     spec["containers"] = (
         [guard, job] if must_enter and not redirected else [job | redirected, guard]
     )
-    remarks = {
-        WRITTEN_FILES_ANNOTATION: "true",
-        SIGNPOST_ANNOTATION: redirected and signpost,
-        FAILED_PULL_ANNOTATION: failed_pull,
-    }
-    metadata = _merged(template["metadata"], _metadata(holder, key, container, remarks))
+    own = _metadata(holder, key, container, signpost if redirected else "", failed_pull)
+    metadata = _merged(template["metadata"], own)
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
@@ -175,18 +172,18 @@ def _installer(job: Json) -> Json:
     }
 
 
-def _metadata(holder: Holder, key: str, container: Container, remarks: Json) -> Json:
-    """Return a Pod's name and marks. The `remarks` that have a value become annotations."""
-    return {
-        "name": holder.name_of(key),
-        "labels": {POOL_LABEL: holder.label, "app.kubernetes.io/managed-by": "jobd"},
-        "annotations": {
-            KEY_ANNOTATION: key,
-            EPOCH_ANNOTATION: str(holder.epoch),
-            "jobd/name": container.name,
-            **{name: value for name, value in remarks.items() if value},
-        },
+def _metadata(holder: Holder, key: str, container: Container, signpost: str, pull: str) -> Json:
+    marks = {
+        KEY_ANNOTATION: key,
+        EPOCH_ANNOTATION: str(holder.epoch),
+        "jobd/name": container.name,
+        WRITTEN_FILES_ANNOTATION: "true",
+        SIGNPOST_ANNOTATION: signpost,
+        FAILED_PULL_ANNOTATION: pull,
     }
+    labels = {POOL_LABEL: holder.label, "app.kubernetes.io/managed-by": "jobd"}
+    annotations = {name: value for name, value in marks.items() if value}
+    return {"name": holder.name_of(key), "labels": labels, "annotations": annotations}
 
 
 def may_use_copy(settings: KubernetesSettings, container: Container) -> bool:
@@ -234,7 +231,8 @@ def secret_manifest(pod: Pod, launch: Launch) -> Json | None:
 
 
 def _pod_spec(secret_name: str, launch: Launch, container: Container) -> Json:
-    ids = dict(zip(("runAsUser", "runAsGroup"), _ids(launch.user), strict=False))
+    numbers = map(int, launch.user.split(":")) if launch.user else ()
+    ids = dict(zip(("runAsUser", "runAsGroup"), numbers, strict=False))
     hosts = (each.partition(":") for each in container.extra_hosts)
     in_memory = [
         {"name": volume, "emptyDir": {"medium": "Memory", "sizeLimit": str(size)}}
@@ -260,19 +258,10 @@ def _pod_spec(secret_name: str, launch: Launch, container: Container) -> Json:
     }
 
 
-def _ids(user: str | None) -> list[int]:
-    return [int(each) for each in user.split(":")] if user else []
-
-
 def _in_memory(container: Container) -> list[tuple[str, str, int]]:
     """Return the name, the path and the size of each volume that is in memory."""
     sizes = {"/dev/shm": container.shm_bytes, **container.tmpfs}  # noqa: S108 - in the container
     return [(f"jobd-memory-{i}", path, size) for i, (path, size) in enumerate(sizes.items())]
-
-
-def _user_in(context: Json) -> Json:
-    """Return the fields of a security context that choose the user."""
-    return {field: value for field, value in context.items() if field.startswith("runAs")}
 
 
 def _is_rootless(user: Json) -> bool:

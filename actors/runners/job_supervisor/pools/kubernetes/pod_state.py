@@ -29,11 +29,10 @@ from actors.runners.job_supervisor.pools.held_state import (
     room_for_other_files,
 )
 from actors.runners.job_supervisor.pools.kubernetes.directory import WORK, directory_of
-from actors.runners.job_supervisor.pools.kubernetes.pod import Pod
 from actors.runners.job_supervisor.pools.kubernetes.script import ROOT, secret_targets
-from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.pools.kubernetes.transfers import Collected, Transfers, name_of
-from actors.runners.job_supervisor.pools.port import End, Events, Handover, left_behind
+from actors.runners.job_supervisor.pools.port import End, Handover, left_behind
+from actors.runners.ray_gateway.wire import cancel
 
 _HOME: Final = "/jobd/home"
 _CLOSED: Final = (
@@ -61,11 +60,8 @@ def state_for_pod(handover: Handover) -> list[StateFile]:
 class _Copy:
     """The holder's copy of one part of a started job's files."""
 
-    def __init__(
-        self, sidecars: Sidecars, events: Events, handover: Handover, pod: Pod, held: HeldState
-    ) -> None:
-        self._transfers = Transfers(sidecars, pod)
-        self._events = events
+    def __init__(self, transfers: Transfers, handover: Handover, held: HeldState) -> None:
+        self._transfers = transfers
         self._handover = handover
         self._held = held
         self._unread: list[str] = []
@@ -93,7 +89,7 @@ class _Copy:
     def note(self, text: str) -> None:
         """Tell the node and the job's log why there is no new copy."""
         self._held.report(text)
-        self._events.noted(self._handover.key, text)
+        self._handover.events.noted(text)
 
     def _name(self, unread: list[str]) -> None:
         if unread and unread != self._unread:
@@ -101,14 +97,13 @@ class _Copy:
         self._unread = unread
 
     def _warn(self, text: str) -> None:
-        self._events.warned(self._handover.key, left_behind(text))
+        self._handover.events.warned(left_behind(text))
 
     async def close(self) -> None:
         """End the regular copies."""
         self._has_ended = True
         if self._copying is not None:
-            self._copying.cancel()
-            await asyncio.wait([self._copying])
+            await cancel(self._copying)
 
     @contextmanager
     def _as_os_error(self) -> Iterator[None]:
@@ -123,8 +118,8 @@ class _Copy:
 class PodState(_Copy):
     """The saved state. Implements `RunningState`."""
 
-    def __init__(self, sidecars: Sidecars, events: Events, handover: Handover, pod: Pod) -> None:
-        super().__init__(sidecars, events, handover, pod, HeldState(handover))
+    def __init__(self, transfers: Transfers, handover: Handover) -> None:
+        super().__init__(transfers, handover, HeldState(handover))
         self._error: object = "its Pod ended too soon"
         if (pool := handover.launch.pool) is not None and pool.copy_every_ms:
             copies = copy_regularly(self, pool.copy_every_ms / 1000, at_once=pool.is_adopted)
@@ -161,10 +156,8 @@ class PodState(_Copy):
 class PodFiles(_Copy):
     """The other files of the job's folder and its container. Implements `Carrier`."""
 
-    def __init__(
-        self, sidecars: Sidecars, events: Events, handover: Handover, pod: Pod, pace: Pace
-    ) -> None:
-        super().__init__(sidecars, events, handover, pod, HeldState(handover, is_other=True))
+    def __init__(self, transfers: Transfers, handover: Handover, pace: Pace) -> None:
+        super().__init__(transfers, handover, HeldState(handover, is_other=True))
         self._pace = pace
         pool, work = handover.launch.pool, handover.launch.work
         after_ms = pool.folder_terms.costly_after_ms if pool and pool.folder_terms else 0
@@ -203,11 +196,13 @@ class PodFiles(_Copy):
         """Take a turn among the pool's copies."""
         return self._pace.reserve(size_bytes), room_for_other_files(self._handover.directory)
 
-    async def fetch_last(self, artifacts: Collected, *, has_succeeded: bool) -> LastCopy:
+    async def fetch_last(self, artifacts: Collected, ran_s: float, code: int | None) -> LastCopy:
         """Store an ended job's other files. Raises PoolError, RejectedError."""
         await self.close()
         paths = {name_of(path).partition("/")[2] for path in artifacts.paths}
-        last = await self.others.send_last(paths, has_succeeded=has_succeeded)
+        last = await self.others.send_last(
+            paths, ran_s, code, has_unmatched=artifacts.has_unmatched
+        )
         if last.problem:
             self._warn(last.problem)
         return last

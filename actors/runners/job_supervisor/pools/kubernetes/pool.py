@@ -1,31 +1,22 @@
-"""The Kubernetes pool. One thread does all its work, in an asyncio task for each attempt."""
+"""The Kubernetes pool: the connection to the cluster, and an asyncio task for each attempt."""
 
 from __future__ import annotations
 
 import asyncio
-import threading
 import time
 import traceback
-from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import Any, Final
+from typing import Final
 
-from actors.backends.job_folders.other_files import Pace
 from actors.core.supervisor.supervisor_protocol import Configure
 from actors.runners.job_supervisor.complaints import complain
 from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
-from actors.runners.job_supervisor.pools.kubernetes.api import Api
 from actors.runners.job_supervisor.pools.kubernetes.attempt import Cluster, PodAttempt
-from actors.runners.job_supervisor.pools.kubernetes.holding import Holding
-from actors.runners.job_supervisor.pools.kubernetes.log import LogConnections
 from actors.runners.job_supervisor.pools.kubernetes.manifest import Holder
 from actors.runners.job_supervisor.pools.kubernetes.outcome import is_overdue
 from actors.runners.job_supervisor.pools.kubernetes.pod import JOB, Pod
-from actors.runners.job_supervisor.pools.kubernetes.pods import Pods
 from actors.runners.job_supervisor.pools.kubernetes.programs import as_container
-from actors.runners.job_supervisor.pools.kubernetes.quota import QuotaQueue
-from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
-from actors.runners.job_supervisor.pools.port import Events, Handover, working_for
+from actors.runners.job_supervisor.pools.port import Handover, PoolEvents, working_for
 
 _TLS_SHUTDOWN_S: Final = 0.25  # for connections that were closing; aiohttp doesn't wait for them
 _FIRST_PAUSE_S: Final = 0.5  # between two tries to connect; it doubles
@@ -34,89 +25,28 @@ _STRAYS_S: Final = 60.0  # the longest wait for the jobs of given-up attempts to
 
 
 class KubernetesPool:
-    """Implements `Pool`, by passing each request to the thread."""
+    """Implements `Pool`."""
 
-    enforces_timeouts = False  # the sidecar enforces `timeout`, but it can't see the log
-
-    def __init__(self, frame: Configure, events: Events) -> None:
-        self._loop = asyncio.new_event_loop()
-        self._requests: asyncio.Queue[tuple[str, Callable[[_Holder], None]] | None]
-        self._requests = asyncio.Queue()
-        threading.Thread(target=self._run, args=(frame, events), daemon=True).start()
-
-    def attach(self, handover: Handover) -> None:
-        """Start or follow an attempt, unless that is under way."""
-        self._ask(handover.key, lambda holder: holder.attach(handover))
-
-    def kill(self, key: str, reason: str, grace_s: float) -> None:
-        """End an attempt."""
-        self._ask(key, lambda holder: holder.kill(key, reason, grace_s))
-
-    def forget(self, key: str) -> None:
-        """Delete an attempt's Pod."""
-        self._ask(key, lambda holder: holder.forget(key))
-
-    def close(self) -> None:
-        """End the thread."""
-        self._loop.call_soon_threadsafe(self._requests.put_nowait, None)
-
-    def _ask(self, key: str, request: Callable[[_Holder], None]) -> None:
-        self._loop.call_soon_threadsafe(self._requests.put_nowait, (key, request))
-
-    def _run(self, frame: Configure, events: Events) -> None:
-        async def serve() -> None:
-            holder = _Holder(frame, events)
-            while (request := await self._requests.get()) is not None:
-                key, carry_out = request
-                with working_for(key, events):
-                    carry_out(holder)
-            await holder.close()
-
-        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
-            runner.run(serve())
-
-
-class _Holder:
-    """Keeps the connection to the cluster, and the tasks of the attempts."""
-
-    def __init__(self, frame: Configure, events: Events) -> None:
-        settings = frame.settings.kubernetes
-        assert settings is not None, "this is a Kubernetes pool"
-        holder, api = Holder(frame.cluster, frame.pool, frame.epoch), Api(settings)
-        self._cluster = Cluster(
-            holder=holder,
-            settings=settings,
-            events=events,
-            usable=asyncio.Event(),
-            api=api,
-            holding=Holding(api, holder),
-            pods=Pods(api, holder, self._changed),
-            sidecars=Sidecars(api),
-            logs=LogConnections(),
-            quota=QuotaQueue(),
-            pace=Pace(),
-        )
+    def __init__(self, frame: Configure, events: PoolEvents) -> None:
+        assert frame.settings.kubernetes is not None, "this is a Kubernetes pool"
+        holder = Holder(frame.cluster, frame.pool, frame.epoch)
+        self._cluster = Cluster(holder, frame.settings.kubernetes, self._changed)
+        self._events = events
         self._known = frozenset(frame.attempts)
         self._has_connected = False
         self._attempts: dict[str, tuple[PodAttempt, asyncio.Task[None]]] = {}
-        self._deleting: set[str] = set()
-        self._tasks: set[asyncio.Task[None]] = set()
-        self._spawn(self._stay_connected())
+        self._deleting: dict[str, asyncio.Task[None]] = {}
 
-    async def close(self) -> None:
-        """End all tasks, and change nothing in the cluster."""
-        for task in self._tasks:
-            task.cancel()
-        # This aborts their connections. A task would begin a TLS shutdown that outlasts the loop.
-        await self._cluster.api.close()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
-        await asyncio.sleep(_TLS_SHUTDOWN_S)
-
-    def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        task = asyncio.create_task(work)
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
-        return task
+    async def run(self) -> None:
+        """Stay connected, and in the end cancel all other tasks of the thread."""
+        try:
+            await asyncio.shield(self._stay_connected())
+        finally:
+            for task in asyncio.all_tasks() - {asyncio.current_task()}:
+                task.cancel()
+            # This aborts their connections, or a task's TLS shutdown would outlast the loop.
+            await self._cluster.api.close()
+            await asyncio.sleep(_TLS_SHUTDOWN_S)
 
     # -- the connection
 
@@ -140,7 +70,7 @@ class _Holder:
             cluster.usable.clear()
             # A watch may break although the cluster is well, which the next try shows.
             if not was_usable or failure.problem != "unreachable":
-                cluster.events.problem(failure.problem, str(failure))
+                self._events.problem(failure.problem, str(failure))
                 cluster.api.doubt_access()
             if failure.problem == "fenced":
                 return
@@ -151,11 +81,11 @@ class _Holder:
         cluster = self._cluster
         version = await cluster.holding.take()
         await cluster.pods.load()
-        announcing = self._spawn(self._announce(version))
+        announcing = asyncio.create_task(self._announce(version))
         try:
             while True:
                 ended = [key for key, (_, task) in self._attempts.items() if task.done()]
-                cluster.events.listed([*cluster.pods.by_key, *ended])
+                self._events.listed([*cluster.pods.by_key, *ended])
                 await asyncio.gather(cluster.pods.watch(), asyncio.sleep(_FIRST_PAUSE_S))
                 await cluster.holding.renew()
         finally:
@@ -171,11 +101,11 @@ class _Holder:
             await asyncio.sleep(_FIRST_PAUSE_S)
         self._has_connected = True
         self._cluster.usable.set()
-        self._cluster.events.connected(version)
+        self._events.connected(version)
 
     def _changed(self, pod: Pod, change: str) -> None:
         if pod.key in self._attempts:
-            with working_for(pod.key, self._cluster.events):
+            with working_for(pod.key, self._events):
                 self._attempts[pod.key][0].see(pod, change)
 
     # -- requests
@@ -186,11 +116,12 @@ class _Holder:
             attempt = PodAttempt(self._cluster, as_container(handover, self._cluster.settings))
             if (pod := self._cluster.pods.by_key.get(handover.key)) is not None:
                 attempt.see(pod, "")
-            self._attempts[handover.key] = attempt, self._spawn(self._follow(handover.key, attempt))
+            following = asyncio.create_task(self._follow(handover, attempt))
+            self._attempts[handover.key] = attempt, following
 
-    async def _follow(self, key: str, attempt: PodAttempt) -> None:
-        with working_for(key, self._cluster.events):
-            self._cluster.events.ended(key, await attempt.run())
+    async def _follow(self, handover: Handover, attempt: PodAttempt) -> None:
+        with working_for(handover.key, self._events):
+            handover.events.ended(await attempt.run())
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
@@ -202,8 +133,8 @@ class _Holder:
         if key in self._attempts:
             self._attempts.pop(key)[1].cancel()
         if key not in self._deleting:
-            self._deleting.add(key)
-            self._spawn(self._delete(key)).add_done_callback(lambda _: self._deleting.remove(key))
+            self._deleting[key] = asyncio.create_task(self._delete(key))
+            self._deleting[key].add_done_callback(lambda _: self._deleting.pop(key))
 
     async def _delete(self, key: str) -> None:
         cluster = self._cluster

@@ -7,7 +7,6 @@ at a time and by priority. A refusal holds back only the attempts that ask for t
 from __future__ import annotations
 
 import asyncio
-from bisect import bisect_left
 from typing import Final, NamedTuple
 
 from actors.core.supervisor.launch import InPool, Launch
@@ -36,42 +35,33 @@ class QuotaQueue:
     """While it is empty, any number of attempts may create their Pods at once."""
 
     def __init__(self) -> None:
-        self._lines: dict[_Demand, list[Place]] = {}
+        self._waiting: set[Place] = set()
         self._refused: set[_Demand] = set()  # in this round
         self._turn: Place | None = None
         self._next_round: asyncio.TimerHandle | None = None
 
     def may_try(self, place: Place) -> bool:
         """Return whether an attempt may create its Pod now. If not, it waits in the queue."""
-        if not self._lines:
+        if not self._waiting:
             return True
-        if self._add(place) and self._turn is None:
-            self._begin_round()
+        if place not in self._waiting:
+            self._waiting.add(place)
+            if self._turn is None:
+                self._begin_round()
         return self._turn == place
 
     def refused(self, place: Place) -> None:
         """Keep an attempt for the next round."""
-        self._add(place)
+        self._waiting.add(place)
         self._refused.add(place.demand)
         if self._turn in (None, place):
             self._pass_turn()
 
     def leave(self, place: Place) -> None:
         """Remove an attempt, if it is in the queue."""
-        if place in (line := self._lines.get(place.demand, [])):
-            line.remove(place)
-            if not line:
-                del self._lines[place.demand]
+        self._waiting.discard(place)
         if self._turn == place:
             self._pass_turn()
-
-    def _add(self, place: Place) -> bool:
-        """Return whether the place is new."""
-        line = self._lines.setdefault(place.demand, [])
-        index = bisect_left(line, place)
-        if is_new := line[index : index + 1] != [place]:
-            line.insert(index, place)
-        return is_new
 
     def _begin_round(self) -> None:
         self._refused.clear()
@@ -80,9 +70,9 @@ class QuotaQueue:
     def _pass_turn(self) -> None:
         if self._next_round is not None:
             self._next_round.cancel()
-        firsts = (line[0] for demand, line in self._lines.items() if demand not in self._refused)
-        self._turn = min(firsts, default=None)
+        hopeful = (place for place in self._waiting if place.demand not in self._refused)
+        self._turn = min(hopeful, default=None)
         if self._turn is not None:
             self._turn.wake.set()
-        elif self._lines:
+        elif self._waiting:
             self._next_round = asyncio.get_running_loop().call_later(_PAUSE_S, self._begin_round)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
-from typing import BinaryIO, Final
+from typing import Final
 
 from actors.limits import FILE_SILENT_S, KUBERNETES_REQUESTS, KUBERNETES_TRANSFERS
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError, CopyError
@@ -24,19 +24,6 @@ def query_of(arguments: tuple[object, ...], *, has_stdin: bool) -> list[tuple[st
     return [*query, ("stdout", "1"), ("stderr", "1"), ("stdin", str(int(has_stdin)))]
 
 
-def into(file: BinaryIO) -> Take:
-    """Return a receiver that writes a function's output to a file."""
-
-    async def write(data: bytes) -> None:
-        file.write(data)
-
-    return write
-
-
-async def _ignore(_: bytes) -> None:
-    pass
-
-
 class Sidecars:
     """The sidecars of a pool's Pods. `run` raises PoolError and RejectedError."""
 
@@ -51,7 +38,7 @@ class Sidecars:
         arguments: tuple[object, ...],
         *,
         stdin: Iterable[bytes] | None = None,
-        take: Take = _ignore,
+        take: Take = lambda _: None,
         is_long: bool = False,
     ) -> str:
         """Run a function of the script, and return its stderr. A copy may break midway."""
@@ -68,7 +55,7 @@ class Sidecars:
         async with self._long if is_long else self._short:
             try:
                 code, errors = await self._api.execute(
-                    f"{pod.path}/exec", query, given, lambda data: take(flowing(data)), silent_s
+                    pod.path, query, given, lambda data: take(flowing(data)), silent_s
                 )
             except (PoolError, RejectedError) as error:
                 is_cut = isinstance(error, PoolError) or error.status == 502

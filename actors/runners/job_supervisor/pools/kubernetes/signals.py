@@ -14,7 +14,7 @@ from actors.core.supervisor.launch import Launch
 from actors.core.supervisor.stop_plan import StopRequest, stop_plan
 from actors.runners.job_supervisor.pools.kubernetes.pod import Pod
 from actors.runners.job_supervisor.pools.kubernetes.script import stopping
-from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.stop_scripts import LISTING, script_of, table_of
 
 _ADOPTER: Final = 1  # the process that gets a Pod's orphans
@@ -41,7 +41,7 @@ async def send_plan(
 ) -> bool:
     """Send a job's stop plan, unless the job isn't stopping yet. Raises as `Sidecars.run` does."""
     listing = io.BytesIO()
-    await sidecars.run(pod, ("processes", LISTING), take=into(listing))
+    await sidecars.run(pod, ("processes", LISTING), take=listing.write)
     number, _ = stopping(launch, grace_s)
     script = plan_for(listing.getvalue(), number, grace_s, is_ctrl_c=is_ctrl_c)
     if script is not None:

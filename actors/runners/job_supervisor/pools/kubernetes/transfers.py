@@ -43,7 +43,7 @@ from actors.runners.job_supervisor.pools.kubernetes.script import (
     mount_points,
     secret_targets,
 )
-from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars, into
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.volume_copies import VolumeCopies
 
 _STAMP: Final = re.compile(r"(?m)^(\d{1,20}) (-?\d{1,20}) (.*)$")
@@ -117,7 +117,7 @@ class Transfers:
         if output.is_dir():
             output.rmdir()
         with output.open("wb") as copy:
-            printed = await self._run(("result", most), take=into(copy))
+            printed = await self._run(("result", most), take=copy.write)
             size, _, cause = printed.partition("\n")
             if not size.removeprefix("-").isdecimal() or not cause.endswith("\n"):
                 raise RejectedError(502, "the sidecar's response is incomplete")
@@ -140,7 +140,7 @@ class Transfers:
             for copy in volumes.copies:
                 in_copies |= await self._fetch_changes(volumes, copy, archive)
             relative = relative_only(work.artifacts)
-            listed = await repeated(partial(self._list, relative, mount_points(launch)))
+            listed = await repeated(partial(self._list, volumes, Patterns(relative), launch))
             await self._append(listed, archive, WORK)
             paths = [*in_copies, *(f"{WORK}/{path}" for path in listed)]
             unmatched = await asyncio.to_thread(unmatched_in, archive, relative)
@@ -217,7 +217,7 @@ class Transfers:
     async def _lines(self, function: str, arguments: Iterable[str]) -> str:
         listing = bytearray()
 
-        async def take(data: bytes) -> None:
+        def take(data: bytes) -> None:
             listing.extend(data)
             if len(listing) > _LISTING_BYTES:
                 raise CopyError("it has too many files")
@@ -234,48 +234,39 @@ class Transfers:
 
     async def fetch_state(self, folders: Iterable[str], archive: BinaryIO) -> list[str]:
         """Archive folders, and return the unreadable paths. Raises as `look` does, and OSError."""
-        errors = await self._run(("save", *folders), take=into(archive), is_long=True)
+        errors = await self._run(("save", *folders), take=archive.write, is_long=True)
         await asyncio.to_thread(_cut_off_end, archive, 0)
         archive.write(TAR_END)
         return _UNREADABLE.findall(errors)
 
-    async def _list(self, patterns: Sequence[str], left_out: Sequence[str]) -> list[str]:
-        matches = Matches(patterns)
-
-        async def feed(data: bytes) -> None:
-            await asyncio.to_thread(matches.feed, data)  # many patterns on deep paths are slow
-
-        await self._run(("list", *left_out), take=feed, is_long=True)
-        return matches.paths
+    async def _list(self, volumes: VolumeCopies, patterns: Patterns, launch: Launch) -> list[str]:
+        with volumes.scratch_file() as listing:
+            await self._run(("list", *mount_points(launch)), take=listing.write, is_long=True)
+            return await asyncio.to_thread(outermost_matches, listing, patterns)
 
     async def _pack(self, names: bytes, top: str, archive: BinaryIO, start: int) -> list[str]:
         archive.truncate(archive.seek(start))
         function = "save_named" if top == _SAVED else "pack"  # in 0.9.0, `pack` takes no folder
         user = ["as_job"] if top.startswith(_OUTSIDE) else []
         arguments = (*user, function, len(names), top)
-        errors = await self._run(arguments, stdin=[names], take=into(archive), is_long=True)
+        errors = await self._run(arguments, stdin=[names], take=archive.write, is_long=True)
         await asyncio.to_thread(_cut_off_end, archive, start)
         return _UNREADABLE.findall(errors)
 
 
-class Matches:
-    """Picks the outermost paths that match the patterns from the output of `find -print0`."""
-
-    def __init__(self, patterns: Iterable[str]) -> None:
-        self.paths: list[str] = []
-        self._patterns = Patterns(patterns)
-        self._rest = b""
-
-    def feed(self, data: bytes) -> None:
-        """Take the next piece of the listing. Raises CopyError."""
-        *names, self._rest = (self._rest + data).split(b"\0")
+def outermost_matches(listing: BinaryIO, patterns: Patterns) -> list[str]:
+    """Pick paths from the output of `find -print0`. It may be slow, and raises CopyError."""
+    paths: list[str] = []
+    rest = b""
+    listing.seek(0)
+    while data := listing.read(_COMMAND_BYTES):
+        *names, rest = (rest + data).split(b"\0")
         for path in (os.fsdecode(name).removeprefix("./") for name in names):
-            is_covered = bool(self.paths) and path.startswith(f"{self.paths[-1]}/")
-            if is_covered or not self._patterns.covers(path):
-                continue
-            if len(self.paths) == FILE_SET_ENTRIES:
-                raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
-            self.paths.append(path)
+            if not (paths and path.startswith(f"{paths[-1]}/")) and patterns.covers(path):
+                paths.append(path)
+        if len(paths) > FILE_SET_ENTRIES:
+            raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
+    return paths
 
 
 def name_of(path: str) -> str:

@@ -36,8 +36,8 @@ from actors.runners.job_supervisor.pools.held_state import HeldState, room_for_o
 from actors.runners.job_supervisor.pools.port import (
     PROGRESS_STREAM,
     End,
-    Events,
     Handover,
+    PoolEvents,
     left_behind,
     working_for,
 )
@@ -74,17 +74,14 @@ class _Copies:
 
 
 class Link:
-    """Carries requests to the gateway, and its reports to `events`.
-
-    `welcome` is the gateway's first message.
-    """
+    """Carries requests to the gateway, and its reports back. The gateway has the `known` keys."""
 
     def __init__(
-        self, channel: Channel, instance: str, welcome: Message, dial: Dial, events: Events
+        self, channel: Channel, instance: str, known: list[str], dial: Dial, events: PoolEvents
     ) -> None:
         self.channel = channel
         self._instance = instance
-        self._known = frozenset(welcome["keys"])
+        self._known = frozenset(known)
         self._dial = dial
         self._events = events
         self._attached: dict[str, Handover] = {}  # until they are forgotten
@@ -106,12 +103,12 @@ class Link:
                 given = handover.launch.input_json or b""
             except OSError as error:
                 why = f"its files can't be read: {error.strerror}"
-                self._events.ended(key, End("spawn", why, obstacle="files"))
+                handover.events.ended(End("spawn", why, obstacle="files"))
                 return
             if key not in self._known:
                 self._copies[key, STATE].numbers = range(2, 2)  # this node sends the first copy
         elif key not in self._known:
-            self._events.missing(key, _MISSING)
+            handover.events.missing(_MISSING)
         self._attached[key] = handover
         self._tell_room()
         self.channel.post("attach", given, key=key, position=handover.position, launch=launch)
@@ -147,15 +144,15 @@ class Link:
                 task.cancel()
 
     def _report(self, handover: Handover, message: Message, data: bytes) -> None:
-        key = handover.key
+        key, events = handover.key, handover.events
         match message["op"]:
             case "waiting":
-                self._events.waiting(key, message["text"])
+                events.waiting(message["text"])
             case "started":
-                self._events.started(key, message["ran_ms"])
+                events.started(message["ran_ms"], is_timed=True)
             case "wrote":  # only a gateway of 0.9.0 sends `is_progress`
                 stream = PROGRESS_STREAM if message.get("is_progress") else message["stream"]
-                self._events.wrote(key, message["position"], stream, data)
+                events.wrote(message["position"], stream, data)
             case "want" if message["digest"] not in self._transfers:
                 self._transfer(key, self._upload(handover, message["digest"]), message["digest"])
             case "noted":
@@ -218,7 +215,7 @@ class Link:
 
     def _note(self, handover: Handover, part: str, problem: str) -> None:
         HeldState(handover, is_other=part == OTHER).report(problem)
-        self._events.noted(handover.key, problem)
+        handover.events.noted(problem)
 
     async def _store_copies(self, handover: Handover, part: str) -> str:
         """Fetch the latest copy of a part, or return why that is hopeless. Raises OSError."""
@@ -249,9 +246,7 @@ class Link:
         try:
             await self._store_output(handover, message["output_bytes"], inline)
         except CopyError as error:
-            if (end.reason, end.code) == ("exit", 0):
-                why = f"its output can't be stored on the node: {error}"
-                end = end._replace(reason="spawn", obstacle="output", detail=why)
+            end = end._replace(output_error=f"its output can't be stored on the node: {error}")
         if message["has_artifacts"] and (directory := work.directory if work else pool.results):
             archive = partial(incoming, Path(directory, ARCHIVE), keeps_reserve=True)
             try:
@@ -263,9 +258,9 @@ class Link:
         state_error = await self._store_copies(handover, STATE) or message["end"].get("state_error")
         end = end.without_state(handover.launch, state_error) if state_error else end
         if problem := await self._store_others(handover, message):
-            self._events.warned(handover.key, left_behind(problem))
+            handover.events.warned(left_behind(problem))
         caches = tuple((path, size) for path, size in end.skipped_caches)  # they arrive as lists
-        self._events.ended(handover.key, end._replace(skipped_caches=caches))
+        handover.events.ended(end._replace(skipped_caches=caches))
 
     async def _store_others(self, handover: Handover, message: Message) -> str:
         """Store the other files of an ended attempt, and name those that are missing."""
@@ -318,17 +313,12 @@ class Link:
 
 
 async def _send_files(channel: Channel, pieces: Iterator[bytes], breaks: list[str]) -> None:
-    try:
-        if breaks:
-            check_tries(len(breaks), breaks[-1])
-    except CopyError as error:
-        channel.post("failed", detail=f"its files can't be sent to the Ray cluster: {error}")
-        return
     while True:
         try:
+            check_tries(breaks)
             piece = await asyncio.to_thread(next, pieces, b"")
-        except (OSError, JobdError) as error:
-            channel.post("failed", detail=f"its files can't be read: {error}")
+        except (CopyError, OSError, JobdError) as error:
+            channel.post("failed", detail=f"its files can't be sent to the Ray cluster: {error}")
             return
         if not piece:
             channel.post("done")

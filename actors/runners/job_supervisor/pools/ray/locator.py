@@ -66,39 +66,36 @@ class Locator:
 
     def find(self) -> Found:
         """Return the pool's gateway."""
-        number, job = self._newest()
+        jobs = self._gateways()
+        job = jobs[max(jobs)] if jobs else None
         if job is not None and job.has_ended:
-            if (orphan := self._orphan()) is not None:
+            if (orphan := self._orphan(jobs)) is not None:
                 return orphan
             submitted, self._submitted = self._submitted, ""
             if submitted and submitted == (job.metadata or {}).get("instance"):
                 raise self._did_not_start(job)
         if job is None or job.has_ended:
             # Ray fails a job that has the name of an earlier job, even if that one was deleted.
-            self.name = f"{self._prefix}{number + 1}"
-            self._submit()
-            _, job = self._newest()
-        return self._found((job.metadata if job else None) or {})
+            self._submit(f"{self._prefix}{max(jobs, default=0) + 1}")
+            jobs = self._gateways()
+        return self._found(jobs.get(max(jobs, default=0)))
 
-    def _newest(self) -> tuple[int, RayJob | None]:
-        """Return the number and the job of the pool's latest gateway."""
-        numbered = self._numbered()
-        number = max(numbered, default=0)
-        self.name = f"{self._prefix}{number}"
-        return number, numbered.get(number)
-
-    def _numbered(self) -> dict[int, RayJob]:
-        return {
+    def _gateways(self) -> dict[int, RayJob]:
+        """Return the jobs of the pool's gateways by their numbers, and note the latest name."""
+        jobs = {
             int(suffix): job
             for name, job in self._dashboard.jobs().items()
             if name.startswith(self._prefix) and (suffix := name[len(self._prefix) :]).isdecimal()
         }
+        self.name = f"{self._prefix}{max(jobs, default=0)}"
+        return jobs
 
-    def _orphan(self) -> Found | None:
+    def _orphan(self, jobs: dict[int, RayJob]) -> Found | None:
         """Return a gateway that has outlived its Ray job. It is replaced once it is empty."""
-        jobs = {number: job for number, job in self._numbered().items() if job.may_be_orphaned}
         with suppress(ValueError, OSError, PoolError):
-            found = self._found(jobs[max(jobs)].metadata or {})
+            found = self._found(
+                jobs[max(number for number in jobs if jobs[number].may_be_orphaned)]
+            )
             with socket.create_connection((self.host, found.port), _PROBE_S) as plain:
                 found.tls.wrap_socket(plain).close()
             return found._replace(is_current=False)
@@ -112,7 +109,7 @@ class Locator:
         """Return whether this locator has submitted a gateway that it hasn't reached yet."""
         return found.instance == self._submitted
 
-    def _submit(self) -> None:
+    def _submit(self, name: str) -> None:
         self._submitted, salt = os.urandom(8).hex(), os.urandom(16).hex()
         identity = new_identity(self._cluster, salt)
         metadata = {
@@ -122,11 +119,10 @@ class Locator:
             "salt": salt,
             "certificate": identity[CERTIFICATE],
         }
-        self._dashboard.submit(
-            self.name, f"{_COMMAND} {self._port}; exit", packed(identity), metadata
-        )
+        self._dashboard.submit(name, f"{_COMMAND} {self._port}; exit", packed(identity), metadata)
 
-    def _found(self, metadata: dict[str, str]) -> Found:
+    def _found(self, job: RayJob | None) -> Found:
+        metadata = (job and job.metadata) or {}
         try:
             port = int(metadata["port"])
             return Found(

@@ -1,12 +1,10 @@
-"""A Ray pool as the runner sees it: a thread that keeps a link to the pool's gateway open."""
+"""A Ray pool as the runner sees it: it keeps a link to the pool's gateway open."""
 
 from __future__ import annotations
 
 import asyncio
 import os
-import threading
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
@@ -15,7 +13,7 @@ from actors.core.supervisor.supervisor_protocol import Configure
 from actors.runners.job_supervisor.attempt import NEVER
 from actors.runners.job_supervisor.complaints import complain
 from actors.runners.job_supervisor.pools.errors import PoolError
-from actors.runners.job_supervisor.pools.port import CTRL_C_KILL, Events, Handover, working_for
+from actors.runners.job_supervisor.pools.port import CTRL_C_KILL, Handover, PoolEvents
 from actors.runners.job_supervisor.pools.ray.link import Link
 from actors.runners.job_supervisor.pools.ray.locator import Found, Locator
 from actors.runners.ray_gateway.wire import PROTOCOL, Channel, Message, connect, in_time
@@ -29,9 +27,7 @@ _REPLACE_S: Final = 60.0  # without attempts; then a gateway of another release 
 class RayPool:
     """Implements `Pool`."""
 
-    enforces_timeouts = True
-
-    def __init__(self, frame: Configure, events: Events) -> None:
+    def __init__(self, frame: Configure, events: PoolEvents) -> None:
         assert frame.settings.ray is not None, "the runner has chosen the engine by its settings"
         self._locator = Locator(frame, frame.settings.ray)
         self._epoch = frame.epoch
@@ -40,49 +36,27 @@ class RayPool:
         self._found: Found | None = None  # the gateway that was reached last
         self._used_at = 0.0
         self._keys: set[str] = set()  # attached, and not forgotten
-        self._loop = asyncio.new_event_loop()
-        self._holding = self._loop.create_task(self._hold())
-        threading.Thread(target=self._run, daemon=True).start()
-
-    # -- on the supervisor's loop
 
     def attach(self, handover: Handover) -> None:
         """Start or follow an attempt."""
         self._keys.add(handover.key)
-        self._ask(handover.key, lambda link: link.attach(handover))
+        if self._link is not None:
+            self._link.attach(handover)
 
     def kill(self, key: str, reason: str, grace_s: float) -> None:
         """End an attempt."""
-        how = {"key": key, "reason": reason, "grace_s": grace_s, "is_ctrl_c": reason == CTRL_C_KILL}
-        self._ask(key, lambda link: link.channel.post("kill", b"", **how))
+        if self._link is not None:
+            how = {"reason": reason, "grace_s": grace_s, "is_ctrl_c": reason == CTRL_C_KILL}
+            self._link.channel.post("kill", b"", key=key, **how)
 
     def forget(self, key: str) -> None:
         """Remove an attempt from the gateway."""
         self._keys.discard(key)
-        self._ask(key, lambda link: link.forget(key))
-
-    def close(self) -> None:
-        """Disconnect. The gateway and its attempts go on."""
-        with suppress(RuntimeError):  # the loop has ended
-            self._loop.call_soon_threadsafe(self._holding.cancel)
-
-    def _ask(self, key: str, request: Callable[[Link], None]) -> None:
-        def ask() -> None:
-            if self._link is not None:
-                with working_for(key, self._events):
-                    request(self._link)
-
         self._used_at = time.monotonic()
-        with suppress(RuntimeError):
-            self._loop.call_soon_threadsafe(ask)
+        if self._link is not None:
+            self._link.forget(key)
 
-    # -- on its own thread
-
-    def _run(self) -> None:
-        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
-            runner.run(asyncio.wait([self._holding]))
-
-    async def _hold(self) -> None:
+    async def run(self) -> None:
         """Connect again and again, until a newer holder has fenced this one."""
         wait_s = _RETRY_S[0]
         while True:
@@ -143,7 +117,7 @@ class RayPool:
     async def _serve(self, found: Found, channel: Channel, welcome: Message) -> None:
         """Use a connection until it ends. Raises PoolError."""
         dial = partial(self._dial, found)
-        link = self._link = Link(channel, found.instance, welcome, dial, self._events)
+        link = self._link = Link(channel, found.instance, welcome["keys"], dial, self._events)
         replacing = asyncio.create_task(self._disconnect_when_unused(found, channel))
         try:
             self._events.listed(welcome["keys"])

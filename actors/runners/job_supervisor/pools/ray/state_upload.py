@@ -7,9 +7,8 @@ latter. Everything here blocks, and raises OSError and JobdError.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import partial
-from itertools import islice
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -28,7 +27,7 @@ SHARED: Final = "shared "  # begins the digest of the sent files
 class _Member(NamedTuple):
     header: bytes
     size_bytes: int  # with its padding
-    body: Callable[[], Iterable[bytes]]
+    body: Iterable[bytes]  # which is read only when it is needed
     version: str  # identifies the body of a sent file; empty for all other members
 
 
@@ -55,7 +54,7 @@ class StateUpload:
         for member in self._members:
             yield member.header
             if not member.version:
-                yield from member.body()
+                yield from member.body
         yield TAR_END
 
     def _holes(self) -> Iterator[tuple[int, int]]:
@@ -71,7 +70,7 @@ class StateUpload:
         if digest != self._digest:
             raise OSError("they have changed on the node since the attempt was handed over")
         for member in self._shared:
-            yield from member.body()
+            yield from member.body
 
 
 def _version(file: StateFile, sent: SentFiles, was_used: bool) -> str:
@@ -89,15 +88,10 @@ def _version(file: StateFile, sent: SentFiles, was_used: bool) -> str:
 
 def _of_state(file: StateFile, version: str) -> _Member:
     size_bytes = file.member.size + len(tar_padding(file.member.size))
-    return _Member(file.header, size_bytes, lambda: islice(state_pieces([file]), 1, None), version)
+    return _Member(file.header, size_bytes, islice(state_pieces([file]), 1, None), version)
 
 
 def _of_entry(entry: FileEntry, read: Read) -> _Member:
     padding = tar_padding(entry.size_bytes)
-    header, body = tar_header(entry, prefix=f"{WORK}/"), partial(_chunks, entry, read, padding)
+    header, body = tar_header(entry, prefix=f"{WORK}/"), chain(map(read, entry.chunks), [padding])
     return _Member(header, entry.size_bytes + len(padding), body, "+".join(entry.chunks))
-
-
-def _chunks(entry: FileEntry, read: Read, padding: bytes) -> Iterator[bytes]:
-    yield from map(read, entry.chunks)
-    yield padding
