@@ -26,11 +26,8 @@ _WEIGH_S: Final = 0.1  # between two weighings, which read about every process
 _TURN: Final = "\0jobd-memory"  # the socket of the keeper that is killing its job
 
 
-def _size_of(pid: int) -> int:
-    """Return a process's share of the memory, in which a page of forked workers counts once."""
-    # Another user's process hides the first file.
-    sizes = read_proc(f"/proc/{pid}/smaps_rollup") + read_proc(f"/proc/{pid}/status")
-    found = re.search(rb"(?m)^(?:Pss_Anon|RssAnon):\s+(\d+)", sizes)
+def _size_in(pid: int, file: str) -> int:
+    found = re.search(rb"(?m)^(?:Pss_|Rss)Anon:\s+(\d+)", read_proc(f"/proc/{pid}/{file}"))
     return int(found[1]) * 1024 if found else 0
 
 
@@ -39,13 +36,15 @@ def _is_keepers(session: int) -> bool:
 
 
 def weigh() -> Weight:
-    """Return the weight of this keeper's job."""
+    """Return the weight of this keeper's job, in which a page of forked workers counts once."""
     rows, own = living(), os.getsid(0)
-    sizes = {row.pid: _size_of(row.pid) for row in rows}
+    sizes = {row.pid: _size_in(row.pid, "status") for row in rows}
 
     def take_size(session: int) -> int:
+        """Shares are slow to read, and a job's neighbors die if it is stopped too late."""
         family = family_of(rows, lambda row: row.session == session)
-        return sum(sizes.pop(row.pid, 0) for row in family)
+        resident = {row.pid: sizes.pop(row.pid, 0) for row in family}
+        return sum(_size_in(pid, "smaps_rollup") or size for pid, size in resident.items())
 
     own_bytes, others = take_size(own), filter(_is_keepers, {row.session for row in rows} - {own})
     return Weight(own_bytes, max(map(take_size, others), default=0), max(sizes.values(), default=0))
