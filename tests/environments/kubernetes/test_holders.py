@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from actors.core.supervisor.pools.kubernetes import KubernetesSettings
+from actors.core.supervisor.pools.waits import NO_MACHINE
 from actors.limits import KUBERNETES_REQUESTS
 from actors.runners.job_supervisor.pools.kubernetes.manifest import pod_manifest
 from tests.environments.kubernetes.holder import ADOPTED, WITHOUT_SHELL, launch_of, touch
@@ -142,7 +143,7 @@ def test_a_log_is_exact_through_an_outage_of_the_api_server(holder, cluster):
 
 def test_logs_beyond_the_limit_of_streams_are_polled(hold, cluster, monkeypatch):
     monkeypatch.setattr(
-        "actors.runners.job_supervisor.pools.kubernetes.log.KUBERNETES_LOG_STREAMS", 1
+        "actors.runners.job_supervisor.pools.kubernetes.api.KUBERNETES_LOG_STREAMS", 1
     )
     holder = hold()
     keys = [holder.run(COUNTS, container=each) for each in [None, WITHOUT_SHELL] * 2]
@@ -162,7 +163,7 @@ def test_a_thousand_waiting_attempts_share_one_thread_and_cause_no_requests(hold
 
     threads, most_sockets = threading.active_count(), 0
     keys = [holder.run("true", gpus=99) for _ in range(1000)]
-    while not all("Insufficient" in holder.waits.get(key, "") for key in keys):
+    while not all(NO_MACHINE in holder.waits.get(key, "") for key in keys):
         most_sockets = max(most_sockets, sockets())
         assert not holder.ends
         time.sleep(0.5)

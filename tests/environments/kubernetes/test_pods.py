@@ -1,13 +1,13 @@
 """What becomes of attempts in real Pods."""
 
 import json
-from unittest import mock
 
 import pytest
 from msgspec.structs import replace
 
 from actors.core.supervisor.launch import FolderTerms, SecretValues
-from actors.runners.job_supervisor.pools.kubernetes import attempt, signals
+from actors.runners.job_supervisor.pools.kubernetes import attempt
+from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.pools.port import CTRL_C_KILL
 from tests.environments.kubernetes.holder import KILL_SIDECAR, WITHOUT_SHELL, launch_of
 from tests.environments.pools.kubernetes_engine import IMAGE
@@ -90,7 +90,11 @@ def test_a_job_with_a_checkpoint_saves_below_any_wrapper(holder, cluster, tmp_pa
 
 
 def test_a_job_that_the_kubelet_has_to_stop_keeps_its_save(hold, tmp_path, monkeypatch):
-    monkeypatch.setattr(signals, "stop", mock.AsyncMock())  # as if the job were out of reach
+    def ignoring_stops(self, pod, arguments, **options):  # as if the job were out of reach
+        return run(self, pod, ("true",) if arguments[0] == "stop" else arguments, **options)
+
+    run = Sidecars.run
+    monkeypatch.setattr(Sidecars, "run", ignoring_stops)
     monkeypatch.setattr(attempt, "_PATIENCE_S", 1)
     holder = hold()
     holder.await_log(key := holder.run('exec /bin/sh -c "$S"', **saving(tmp_path)), "ready")
