@@ -79,7 +79,7 @@ class Holder:
     def __init__(self, gateway: Gateway, epoch: int, found: Found) -> None:
         self.epoch, self.is_connected, self.problems, self.keys = epoch, False, [], None
         self.waits, self.logs, self.ends = {}, defaultdict(bytes), {}
-        self.warnings = {}
+        self.warnings, self.is_timed = {}, {}
         self._directory = gateway.directory
         settings = PoolSettings(ray=RaySettings(address="http://127.0.0.1"))
         frame = Configure(cluster="cluster", pool="big", settings=settings, epoch=epoch)
@@ -124,6 +124,7 @@ class Holder:
 
     def started(self, key, ran_ms, is_timed):
         self.waits.pop(key, None)
+        self.is_timed[key] = is_timed
 
     def wrote(self, key, position, stream, data):
         self.logs[key] += data

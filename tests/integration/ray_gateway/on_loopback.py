@@ -37,7 +37,7 @@ class Threads:
         return {"reason": "lost", "detail": detail}
 
     async def nodes(self):
-        return [{"CPU": 1}]
+        return [{"CPU": 1, "GPU": 1}]
 
 
 async def main():

@@ -66,6 +66,7 @@ def test_an_attempt_ends_as_a_command_does(holder, launch, end, log):
     key = holder.attach(launch)
     assert holder.end_of(key)._asdict().items() >= end.items()
     assert holder.logs[key] == log
+    assert holder.is_timed.get(key) or end == {"reason": "spawn"}
 
 
 def test_rays_token_is_masked_in_an_exception(holder):
@@ -344,6 +345,8 @@ def test_a_lost_attempt_that_has_received_its_files_may_have_run(holder, tmp_pat
 def test_a_waiting_attempt_keeps_the_reason_of_its_kill(holder):
     key = holder.attach(shell("true", pool=InPool(gpus=1), memory_bytes=2**31))
     until(lambda: "Ray node has 1 CPU, 1 GPU and 2.0 GiB of memory" in holder.waits.get(key, ""))
+    fitting = holder.attach(shell("true", pool=InPool(gpus=1)))
+    until(lambda: "a Ray worker with 1 CPU and 1 GPU free" in holder.waits.get(fitting, ""))
     holder.pool.kill(key, "not needed", 10)
     assert (holder.end_of(key).reason, holder.end_of(key).kill_reason) == ("killed", "not needed")
 

@@ -22,3 +22,19 @@ def test_the_files_for_which_the_head_has_no_room_are_named(tmp_path):
     (notice,), (result,) = events.warned.call_args.args, events.ended.call_args.args
     assert notice.text == "the job's folder lacks model.pt: the head is full"
     assert (result.code, result.artifacts_error) == (0, "")
+
+
+def test_an_output_that_the_head_cannot_keep_is_an_error():
+    record = Record("key", 0, lambda _: None)
+    record.output.error = "the head is full"
+    record.take({"op": "ended", "end": {"reason": "exit", "code": 0}, "output_bytes": 9}, b"")
+    assert record.end["output_error"] == "its output can't be kept: the head is full"
+    assert record.output_bytes == 0
+
+
+def test_an_output_that_the_holder_cannot_store_is_an_error(tmp_path):
+    link, events = Link(mock.Mock(), "one", [], mock.Mock(), mock.Mock()), mock.Mock()
+    handover = Handover("key", Launch(argv=()), f"{tmp_path}/gone", 0, False, "one", events)
+    ended = {"end": {"reason": "exit", "code": 0}, "output_bytes": 1, "has_artifacts": False}
+    asyncio.run(link._collect(handover, ended, b"1"))
+    assert "can't be stored on the node" in events.ended.call_args.args[0].output_error

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import random
 from pathlib import Path
 from unittest import mock
@@ -163,6 +164,14 @@ def test_an_attempt_that_started_during_an_outage_does_not_expire(tmp_path, has_
         supervisor.events.started(0)
     supervisor.events.waiting("no room")
     assert supervisor.pool.kill.called is not has_started
+
+
+@pytest.mark.parametrize("is_timed", [True, False])
+def test_only_one_side_enforces_a_timeout(tmp_path, is_timed):
+    supervisor = Supervisor(tmp_path, Launch(argv=("true",), pool=InPool(), timeout_ms=1000))
+    supervisor.connect()
+    supervisor.events.started(0, is_timed=is_timed)
+    assert (supervisor.attempt.due() == math.inf) is is_timed
 
 
 def test_a_gap_in_the_pools_log_is_marked(tmp_path):

@@ -42,3 +42,14 @@ def test_the_directory_of_another_user_is_not_trusted(tmp_path):
     assert permits.issue("a")
     with mock.patch.object(os, "geteuid", return_value=os.geteuid() + 1):
         assert not permits.take("a") and not permits.issue("b")
+
+
+def test_an_attempt_starts_once_even_if_it_got_no_permit(tmp_path):
+    async def claims():
+        attempts = Attempts(mock.Mock(), StartPermits(tmp_path / "missing/top"), lambda _: None)
+        record = attempts.attach("a", defaultdict(int, argv=1), b"input")
+        record.life.cancel()
+        return [attempts.claim(record, mock.Mock()) for _ in range(2)]
+
+    first, second = asyncio.run(claims())
+    assert (first[1], second) == (b"input", None)
