@@ -127,7 +127,7 @@ class Holder:
         self.notes[key].append(text)
 
     def warned(self, key, notice):
-        self.noted(key, notice.line)
+        self.noted(key, notice.text)
 
     def ended(self, key, end):
         self.ends[key] = end

@@ -307,7 +307,8 @@ def test_a_pod_of_a_dead_kubelet_is_lost_and_removed(holder, cluster):
     holder.await_log(key, "ready")
     cluster.kill("kubelet")
     try:
-        cluster.kubectl("delete", "--wait=false", holder.pod(key))  # as Kubernetes would, later
+        # Kubernetes would do this later, and leave minutes for a rescue.
+        cluster.kubectl("delete", "--wait=false", "--grace-period=1", holder.pod(key))
         assert holder.end_of(key).reason == "lost"
         holder.pool.forget(key)
         until(lambda: holder.pod(key) not in cluster.objects())

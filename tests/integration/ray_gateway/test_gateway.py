@@ -194,6 +194,13 @@ def test_costly_work_returns_what_it_wrote(
     assert (returned_files(holder, key), holder.warnings) == (returned, {})
 
 
+def test_artifacts_have_no_secret_file_and_follow_no_link_out_of_the_folder(holder, tmp_path):
+    script = "ln -s /etc outside; mkdir -p deep/er empty; echo >deep/er/out"
+    holder.end_of(writing(holder, tmp_path, script, ("k*", "outside/*", "**/out", "empty")))
+    with tarfile.open(tmp_path / ARCHIVE) as archive:
+        assert archive.getnames() == ["deep/er/out", "empty"]
+
+
 def test_a_low_disk_takes_the_artifacts_and_the_small_files(holder, tmp_path, monkeypatch):
     shrink_disk(monkeypatch, tmp_path, 10_000_000)
     script = "head -c 6000000 /dev/zero | tee large >out"

@@ -174,6 +174,15 @@ def test_only_one_side_enforces_a_timeout(tmp_path, is_timed):
     assert (supervisor.attempt.due() == math.inf) is is_timed
 
 
+def test_the_node_hears_of_a_wait_only_before_the_start(tmp_path):
+    supervisor = Supervisor(tmp_path)
+    supervisor.connect()
+    supervisor.events.waiting("no room")
+    supervisor.events.started(0)
+    supervisor.events.waiting("repeated")
+    assert supervisor.listener.waiting.call_args.args[1] == "no room"
+
+
 def test_a_gap_in_the_pools_log_is_marked(tmp_path):
     supervisor = Supervisor(tmp_path)
     supervisor.connect()
