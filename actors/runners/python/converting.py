@@ -13,8 +13,11 @@ from typing import Any, Final
 
 from actors.backends.reports.notice_lines import report
 from actors.core.python.conversion import Annotations, form_of_results
+from actors.core.python.groups import RESULT_BYTES
 from actors.core.python.notice_warning import showing_notices
 from actors.core.python.plain_json import NotJson
+from actors.core.python.variables import SMALL_OUTPUT
+from actors.limits import CONTENT_BYTES, OUTPUT_BYTES
 from actors.runners.python.tracebacks import ArgumentError, ResultError
 
 _known: Final[dict[int, tuple[object, Annotations]]] = {}  # a callable may not be hashable
@@ -33,6 +36,9 @@ def converting(function: Callable[..., Any]) -> Callable[..., Any]:
     except NotJson as error:
         raise ArgumentError(error) from None
     form = form_of_results(os.environ)
+    # Only Python reads tags, so bytes remain base64 wherever the output has room for them.
+    is_small = SMALL_OUTPUT in os.environ
+    annotated.result.base64_bytes = CONTENT_BYTES if is_small else OUTPUT_BYTES - RESULT_BYTES
 
     def decoded(name: str, value: Any) -> Any:
         try:

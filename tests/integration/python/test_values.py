@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import math
 import os
 
@@ -55,10 +56,9 @@ def test_a_large_result_never_bypasses_an_explicit_schema():
         v.score.options(output_schema={"type": "integer"}).submit(1, 2_000_000).result(60)
 
 
-def test_large_bytes_travel_as_a_file_without_a_schema_too(client):
+def test_annotated_bytes_without_a_schema_keep_the_form_that_any_language_reads(client):
     call = v.chart.options(output_schema=None).submit(DATA)
-    assert call.result(60) == DATA[::-1]
-    assert "jobd.file" in client.output(call)
+    assert call.result(60) == base64.b64decode(client.output(call)) == DATA[::-1]
 
 
 def test_a_retry_gets_the_file_as_it_was_sent_and_all_logs_are_shown(client, tmp_path, capsys):
