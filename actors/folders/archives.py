@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import io
+import posixpath
 import tarfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator
@@ -87,13 +88,15 @@ def pack_tar(
     rename: Callable[[str], str | None] | None = None,
     progress: Progress | None = None,
     strict: bool = True,
+    top: str = "",
 ) -> Packed:
     """Read a tar archive, plain or compressed with gzip, and return its file set.
 
     `rename` returns the path in the set for the path of a member, or None to leave it out. For
-    `strict`, see `packing.pack`. Raises InvalidInput, TooLarge.
+    `strict`, see `packing.pack`. An absolute link into `top`, where the files were, becomes a
+    relative link. Raises InvalidInput, TooLarge.
     """
-    reader = _Reader(store, rename or (lambda path: path), progress, strict)
+    reader = _Reader(store, rename or (lambda path: path), progress, strict, top)
     try:
         reader.read(_uncompressed(stream))
     except _MALFORMED as error:
@@ -130,6 +133,7 @@ class _Reader:
         rename: Callable[[str], str | None],
         progress: Progress | None,
         strict: bool,
+        top: str,
     ) -> None:
         self.entries: dict[str, FileEntry] = {}  # as in tar, the last member with a path counts
         self.skipped: list[Skipped] = []
@@ -137,6 +141,7 @@ class _Reader:
         self._rename = rename
         self._progress = progress
         self._strict = strict
+        self._top = top
         self._size_bytes = 0
         self._name_bytes = 0
 
@@ -184,8 +189,11 @@ class _Reader:
         if member.isdir():
             return FileEntry(path, "directory")
         if member.issym():
-            check_link(path, member.linkname)
-            return FileEntry(path, "link", target=member.linkname)
+            target = member.linkname
+            if self._top and f"{target}/".startswith(f"{self._top}/"):
+                target = posixpath.relpath(target, posixpath.dirname(f"{self._top}/{path}"))
+            check_link(path, target)
+            return FileEntry(path, "link", target=target)
         if not member.islnk():
             self.skipped.append(Skipped(path, SPECIAL))
             return None

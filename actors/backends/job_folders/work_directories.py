@@ -67,6 +67,7 @@ from actors.core.files.kept import (
     workspace_folder,
     workspace_named,
 )
+from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.times import as_arriving
@@ -282,7 +283,8 @@ class WorkDirectories:
                 check()
                 return path
 
-            packed = pack_tar(archive, store=store, rename=same_path, strict=False)
+            top = f"/{CONTAINER_WORK}"
+            packed = pack_tar(archive, store=store, rename=same_path, strict=False, top=top)
         packed.skipped = skipped_in_archive(packed)
         return packed
 

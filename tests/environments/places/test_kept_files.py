@@ -118,6 +118,17 @@ def test_a_short_job_returns_an_artifact_from_its_cwd(place_name, place, command
     assert (tmp_path / "out").read_text() == "1\n"
 
 
+def test_an_absolute_link_among_the_artifacts_returns(place_name, place, tmp_path):
+    only_in(place_name, "node", "docker", *POOLS)
+    line = 'mkdir -p out/3; echo w >out/3/w; ln -s "$PWD/out/3" out/latest'
+    flags = [
+        *place.flags(""),
+        *(["--image", f"{place.image('tools')}:test"] if place.image else []),
+    ]
+    Laptop(place.node, tmp_path)("run", *flags, "--get", "out/", "--", "sh", "-c", line, code=0)
+    assert (tmp_path / "out/latest/w").read_text() == "w\n"
+
+
 def test_a_container_keeps_no_system_files(place_name, place, tmp_path):
     only_in(place_name, *CONTAINERS)
     line = 'mkdir -p "$HOME/.cache"; echo | tee "$HOME/.cache/x" /tmp/kept /etc/x; sh train.sh'

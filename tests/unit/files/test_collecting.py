@@ -172,6 +172,30 @@ def test_a_link_on_ray_gets_the_contents_of_a_file_in_the_directory(top):
     assert collected == (links | {"out/model": "w"}, ["out/away"])
 
 
+def test_an_absolute_link_into_the_directory_of_a_job_on_ray_is_kept(top):
+    job = top / "job"
+    links = {"out/best": job / "out/3/w", "out/latest": job / "out/3", "out/blob": job / "1"}
+    write(job, links | {"out/3/w": "w", "1": "1", "out/away": top / "job-2/w"})
+    archive_of_ray(job, archive := io.BytesIO())
+    collected = from_archive(top, lambda path: path.write_bytes(archive.getvalue()))
+    kept = {"out/best": Path("3/w"), "out/latest": Path("3"), "out/3/w": "w", "out/blob": "1"}
+    assert collected == (kept, ["out/away"])
+
+
+def test_an_absolute_link_into_the_folder_of_a_container_is_kept(top):
+    links = {"out/best": Path("/jobd/work/w"), "out/away": Path("/jobd/work/../output")}
+    write(top / "job", links | {"w": "w", "other": Path("/jobd/workers/w")})
+
+    def pack_all(path):
+        with tarfile.open(path, "w") as archive:
+            archive.add(top / "job", ".")
+
+    assert from_archive(top, pack_all) == (
+        {"out/best": Path("../w"), "w": "w"},
+        ["other", "out/away"],
+    )
+
+
 @pytest.mark.slow
 def test_the_sidecar_of_a_pod_makes_the_job_s_files_readable(top):
     work = top / "root/jobd/work"

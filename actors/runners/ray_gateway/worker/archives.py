@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from actors.core.files.patterns import Patterns
-from actors.folders.state_archive import CHECKPOINT, WORK, local_target
+from actors.folders.state_archive import CHECKPOINT, WORK, local_target, path_inside
 from actors.runners.ray_gateway.wire import PIECE_BYTES, Channel
 
 T = TypeVar("T")
@@ -103,7 +103,7 @@ def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> Non
         path = paths.pop()
         try:
             if patterns.covers(path):
-                archive.add(_source(top, path, patterns), path, recursive=False)
+                _add(archive, top, path, patterns)
             if patterns.may_cover_inside(path):
                 paths += _inside(top, path)
         except PermissionError:
@@ -114,16 +114,20 @@ def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> Non
 
 def _inside(top: Path, path: str) -> list[str]:
     """Return a folder's entries, the first one last. The job may have removed its own directory."""
-    folder = top / path
-    entries = folder.iterdir() if not folder.is_symlink() and folder.is_dir() else ()
+    is_folder = os.path.isdir(top / path) and not os.path.islink(top / path)  # noqa: PTH112, PTH114
+    entries = (top / path).iterdir() if is_folder else ()
     return sorted((posixpath.join(path, entry.name) for entry in entries), reverse=True)
 
 
-def _source(top: Path, path: str, patterns: Patterns) -> Path:
-    """Return the place of an artifact, or the file behind it if that isn't an artifact itself."""
+def _add(archive: tarfile.TarFile, top: Path, path: str, patterns: Patterns) -> None:
+    """Add an artifact. A link to a file that isn't an artifact itself is replaced by that file."""
     place = top / path
-    if os.path.islink(place) and patterns.missed_target(path, str(place.readlink())):  # noqa: PTH114
-        target = Path(os.path.realpath(place))
-        if target.is_relative_to(top.resolve()) and os.path.isfile(target):  # noqa: PTH113
-            return target
-    return place
+    if place.is_symlink():
+        link, target = archive.gettarinfo(place, path), Path(os.path.realpath(place))
+        if inside := path_inside(link.linkname, {f"/{WORK}": top}):
+            link.linkname = posixpath.relpath(inside, posixpath.dirname(f"/{WORK}/{path}"))
+        is_own_file = target.is_relative_to(top.resolve()) and os.path.isfile(target)  # noqa: PTH113
+        if not (is_own_file and patterns.missed_target(path, link.linkname)):
+            return archive.addfile(link)
+        place = target
+    return archive.add(place, path, recursive=False)
