@@ -1,11 +1,15 @@
 """An installation in a pool ends in time, and leaves nothing half done."""
 
 import asyncio
+from collections import defaultdict
 from contextlib import ExitStack
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
+from actors.runners.ray_gateway.worker import RayFacts
+from actors.runners.ray_gateway.worker.attempt import Attempt
 from actors.runners.ray_gateway.worker.preparation import CannotStart, Preparation
 
 
@@ -30,3 +34,15 @@ def test_the_first_of_two_installations_stays(tmp_path):
     for _ in range(2):
         install_msgspec(tmp_path / "packages", run)
     assert sorted(each.name for each in tmp_path.rglob("*")) == ["first", "packages"]
+
+
+def test_a_stop_just_after_an_installer_has_exited_keeps_the_job_from_starting(tmp_path):
+    async def wait(_):
+        attempt._stop(0, {"reason": "lost"})
+
+    launch = defaultdict(list, environment={})
+    attempt = Attempt(mock.Mock(), launch, tmp_path, RayFacts())
+    with mock.patch(f"{Attempt.__module__}.Process", return_value=mock.Mock(wait=wait)):
+        asyncio.run(attempt._install(["uv"], {}))
+        with pytest.raises(CannotStart):
+            attempt._spawn(["job"], {}, "")

@@ -67,7 +67,8 @@ class Attempt:
             **self._access.variables,
             **facts.devices,
         }
-        self._process: Process | None = None
+        self._process: Process | None = None  # an installer, or the job
+        self._job: Process | None = None
         self._cause: Message = {}
         self._heard_at = 0.0
         self._last_output = b""
@@ -130,7 +131,7 @@ class Attempt:
                 self._home.obey(message)
 
     def _stop(self, grace_s: float, cause: dict[str, str], *, is_ctrl_c: bool = False) -> None:
-        if self._process is None or not self._process.has_exited:
+        if self._job is None or not self._job.has_exited:
             self._cause = self._cause or cause
         if self._process is not None:
             self._process.stop(grace_s, is_ctrl_c=is_ctrl_c)
@@ -141,7 +142,7 @@ class Attempt:
         try:
             argv = await self._command()
             stdin = self._environment.get("JOBD_INPUT") if launch["stdin_input"] else None
-            process = self._spawn(argv, self._environment, stdin or os.devnull)
+            process = self._job = self._spawn(argv, self._environment, stdin or os.devnull)
         except CannotStart as error:
             self._report_end(self._cause or _not_started(error))
             return
