@@ -33,7 +33,8 @@ from actors.runners.job_supervisor.pools.port import FILES_LEFT, End
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
 _CLOSED: Final = (
     f"the job's files outside {WORK} would be lost, because its sidecar may not read its "
-    f"container; set the job's `user`, or write only in {WORK} and add `ignore: [{FILES_LEFT}]`"
+    "container; start it with `sh -c 'exec PROGRAM'`, which waits for the sidecar, or write only "
+    f"in {WORK} and add `ignore: [{FILES_LEFT}]`"
 )
 _SIGNALLED: Final = 128
 _SIGNALS: Final = frozenset(signal.Signals)

@@ -37,7 +37,7 @@ from actors.runners.ray_gateway.wire import cancel
 _HOME: Final = "/jobd/home"
 _CLOSED: Final = (
     f"the job's folder lacks any files outside {WORK}, because its sidecar may not read its "
-    "container; set the job's `user`"
+    "container; start it with `sh -c 'exec PROGRAM'`"
 )
 _UNSEEN: Final = (
     f"the job ended before its sidecar could reach any files outside {WORK}; a job that starts "
