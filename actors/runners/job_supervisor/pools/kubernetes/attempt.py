@@ -458,13 +458,10 @@ class PodAttempt:
         end = (
             End("lost", output_error) if output_error else outcome.result(pod, self._launch, cause)
         )
-        job = pod.container(JOB).state.terminated
+        job, code = pod.container(JOB).state.terminated, None if cause else end.code
         if sidecar.running and self._files and job and job.finished_at:
-            ran_s, code = (
-                job.finished_at.timestamp() - self._started_at,
-                None if cause else end.code,
-            )
-            self._last_copy = await self._files.fetch_last(artifacts, max(0, ran_s), code)
+            ran_s = max(0, job.finished_at.timestamp() - self._started_at)
+            self._last_copy = await self._files.fetch_last(artifacts, ran_s, code)
         elif sidecar.terminated and not sidecar.terminated.exit_code:  # it has found no such files
             self._last_copy = LastCopy()
         end = programs.with_failure(end, self._launch, output)

@@ -31,7 +31,6 @@ from actors.runners.job_supervisor.pools.kubernetes.pod import JOB, SIDECAR, Pod
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import query_of
 from actors.runners.job_supervisor.pools.kubernetes.volume_log import VolumeLog
 from actors.runners.job_supervisor.pools.port import Handover
-from actors.runners.ray_gateway.wire import cancel
 
 UNREAD_END: Final = "lines may be missing here: the end of the log can't be read from the Pod"
 _AGAIN_S: Final = 1.0
@@ -97,7 +96,8 @@ class PodLog:
     async def close(self) -> None:
         """Stop following the log."""
         if self._following is not None:
-            await cancel(self._following)
+            self._following.cancel()
+            await asyncio.wait([self._following])
 
     async def _follow(self, usable: asyncio.Event) -> None:
         while await usable.wait():

@@ -148,9 +148,8 @@ def pod_manifest(
     if programs.needs_installation(launch):
         spec["initContainers"].append(_installer(job))
     # A sidecar can enter only a container that still runs, and only a shell waits for it.
-    spec["containers"] = (
-        [guard, job] if must_enter and not redirected else [job | redirected, guard]
-    )
+    is_first = must_enter and not redirected
+    spec["containers"] = [guard, job] if is_first else [job | redirected, guard]
     own = _metadata(holder, key, container, signpost if redirected else "", failed_pull)
     metadata = _merged(template["metadata"], own)
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}

@@ -32,7 +32,6 @@ from actors.runners.job_supervisor.pools.kubernetes.directory import WORK, direc
 from actors.runners.job_supervisor.pools.kubernetes.script import ROOT, secret_targets
 from actors.runners.job_supervisor.pools.kubernetes.transfers import Collected, Transfers, name_of
 from actors.runners.job_supervisor.pools.port import End, Handover, left_behind
-from actors.runners.ray_gateway.wire import cancel
 
 _HOME: Final = "/jobd/home"
 _CLOSED: Final = (
@@ -103,7 +102,8 @@ class _Copy:
         """End the regular copies."""
         self._has_ended = True
         if self._copying is not None:
-            await cancel(self._copying)
+            self._copying.cancel()
+            await asyncio.wait([self._copying])
 
     @contextmanager
     def _as_os_error(self) -> Iterator[None]:
