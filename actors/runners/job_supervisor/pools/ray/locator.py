@@ -62,7 +62,7 @@ class Locator:
         digest = hashlib.sha256(frame.cluster.encode()).hexdigest()
         self.name = self._prefix = f"jobd-{frame.pool}-{digest[:12]}-"
         self.host, self._port = settings.gateway_address
-        self.submitted = ""  # the instance that this locator has started and not yet reached
+        self._submitted = ""  # the instance that this locator has started and not yet reached
 
     def find(self) -> Found:
         """Return the pool's gateway."""
@@ -71,7 +71,7 @@ class Locator:
         if job is not None and job.has_ended:
             if (orphan := self._orphan(jobs)) is not None:
                 return orphan
-            submitted, self.submitted = self.submitted, ""
+            submitted, self._submitted = self._submitted, ""
             if submitted and submitted == (job.metadata or {}).get("instance"):
                 raise self._did_not_start(job)
         if job is None or job.has_ended:
@@ -101,11 +101,19 @@ class Locator:
             return found._replace(is_current=False)
         return None
 
+    def reached(self) -> None:
+        """Note that the gateway has started."""
+        self._submitted = ""
+
+    def is_starting(self, found: Found) -> bool:
+        """Return whether this locator has submitted a gateway that it hasn't reached yet."""
+        return found.instance == self._submitted
+
     def _submit(self, name: str) -> None:
-        self.submitted, salt = os.urandom(8).hex(), os.urandom(16).hex()
+        self._submitted, salt = os.urandom(8).hex(), os.urandom(16).hex()
         identity = new_identity(self._cluster, salt)
         metadata = {
-            "instance": self.submitted,
+            "instance": self._submitted,
             "release": release(),
             "port": str(self._port),
             "salt": salt,

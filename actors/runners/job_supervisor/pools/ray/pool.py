@@ -90,7 +90,7 @@ class RayPool:
             try:
                 return await self._greet(found)
             except OSError as error:
-                if found.instance != self._locator.submitted or time.monotonic() > give_up_at:
+                if not self._locator.is_starting(found) or time.monotonic() > give_up_at:
                     raise self._unreachable(found, error) from None
             await asyncio.sleep(2 * _RETRY_S[0])
 
@@ -111,7 +111,7 @@ class RayPool:
             channel.abort()
             raise
         self._found = found
-        self._locator.submitted = ""
+        self._locator.reached()
         return found, channel, welcome
 
     async def _serve(self, found: Found, channel: Channel, welcome: Message) -> None:
