@@ -188,12 +188,12 @@ def jobs_of_sweep(job: JobJson, name: str) -> Flow[list[JobJson]]:
 
 
 def _repeated_by(jobs: list[JobJson]) -> set[str | None]:
-    return {job["retry_of"] for job in jobs} | {job["cause"]["id"] for job in jobs if job["cause"]}
+    return {job["retry_of"] for job in jobs}
 
 
 def without_retried(jobs: list[JobJson]) -> list[JobJson]:
     """Leave out the jobs that others among them have repeated or resumed."""
-    retried = {job["retry_of"] for job in jobs}
+    retried = _repeated_by(jobs)
     return [job for job in jobs if job["id"] not in retried]
 
 

@@ -340,6 +340,19 @@ def test_a_retry_takes_the_place_of_its_job_in_a_sweep(desk_for):
 
 
 @pytest.mark.thorough
+def test_a_job_that_submits_another_keeps_its_place_in_a_sweep(desk_for):
+    desk = desk_for()
+    failing, other = desk.submit(HERE, "--sweep", "n=0,1", '--set=input={"n": "{n}"}')
+    labels = desk.served.api("GET", f"/jobs/{failing}").json["labels"]
+    spec = COMMAND | {"name": "work", "labels": labels}
+    child = desk.served.api("POST", "/jobs", spec, headers={"JobD-Job": failing}).json["id"]
+    assert desk.served.api("GET", f"/jobs/{child}").json["cause"]["id"] == failing
+    for job_id, code in ((failing, 3), (other, 0), (child, 0)):
+        desk.end(job_id, code, False)
+    desk.jobctl("wait", "work", code=3)
+
+
+@pytest.mark.thorough
 def test_waiting_for_a_sweep_prints_the_job_that_decides(desk_for):
     desk = desk_for()
     desk.add_sweep([0, 3, 0])
