@@ -15,7 +15,7 @@ import resource
 import signal
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from actors.backends.machine.proc import read_proc
 from actors.core.supervisor.attempt_mark import mark_of
@@ -30,10 +30,14 @@ _FORKED: Final = 0x40  # PF_FORKNOEXEC
 class ProcessStat(NamedTuple):
     """The fields of /proc/<pid>/stat that are needed here."""
 
+    pid: int
     state: str
     parent: int
     session: int
     start_ticks: int
+
+
+_Process = TypeVar("_Process", ProcessRow, ProcessStat)
 
 
 def read_stat(pid: int) -> ProcessStat | None:
@@ -41,8 +45,8 @@ def read_stat(pid: int) -> ProcessStat | None:
     data = read_proc(f"/proc/{pid}/stat")
     if not data:
         return None
-    fields = data.rpartition(b")")[2].split()  # the name may hold spaces and parentheses
-    return ProcessStat(fields[0].decode(), int(fields[1]), int(fields[3]), int(fields[19]))
+    fields = data.rpartition(b")")[2].split(maxsplit=20)  # the name may hold spaces and parentheses
+    return ProcessStat(pid, fields[0].decode(), int(fields[1]), int(fields[3]), int(fields[19]))
 
 
 def start_ticks_of(pid: int) -> int:
@@ -66,18 +70,21 @@ def row_of(stat: bytes) -> ProcessRow | None:
     return None
 
 
+def _all_pids() -> Iterator[int]:
+    return map(int, filter(str.isdecimal, os.listdir("/proc")))  # noqa: PTH208
+
+
 def living() -> list[ProcessRow]:
     """Return all processes. Unlike `children_of`, this finds the children of every thread."""
-    pids = filter(str.isdecimal, os.listdir("/proc"))  # noqa: PTH208
-    return [row for pid in pids if (row := row_of(read_proc(f"/proc/{pid}/stat")))]
+    return [row for pid in _all_pids() if (row := row_of(read_proc(f"/proc/{pid}/stat")))]
 
 
-def family_of(
-    rows: Sequence[ProcessRow], belongs: Callable[[ProcessRow], bool]
-) -> list[ProcessRow]:
+def family_of(rows: Sequence[_Process], belongs: Callable[[_Process], bool]) -> list[_Process]:
     """Return the processes that belong, and all their descendants, each after its parent."""
     members = {row.pid: row for row in rows if belongs(row)}
-    children: dict[int, list[ProcessRow]] = defaultdict(list)
+    if not members:
+        return []
+    children: dict[int, list[_Process]] = defaultdict(list)
     for row in rows:
         children[row.parent].append(row)
     found = [row for row in members.values() if row.parent not in members]
@@ -155,13 +162,14 @@ def kill_all(pids: Iterable[int]) -> None:
 
 
 def survivors(belongs: Callable[[int, ProcessStat], bool]) -> list[int]:
-    """Return the living processes of the machine that belong, with all their descendants."""
-    found: set[int] = set()
-    for name in os.listdir("/proc"):  # noqa: PTH208
-        if not name.isdecimal() or int(name) == os.getpid():
-            continue
-        status = read_stat(int(name))
-        if status is not None and status.state not in "ZX" and belongs(int(name), status):
-            found.add(int(name))
-            found.update(descendants_of(int(name)))
-    return sorted(found)
+    """Return the living processes of the machine that belong, with all their descendants.
+
+    Those may be zombies, because a process whose main thread has ended looks like one.
+    """
+    own = os.getpid()
+
+    def is_member(status: ProcessStat) -> bool:
+        return status.pid != own and status.state not in "ZX" and belongs(status.pid, status)
+
+    everyone = [status for pid in _all_pids() if (status := read_stat(pid))]
+    return sorted(status.pid for status in family_of(everyone, is_member))
