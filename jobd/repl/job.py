@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
@@ -14,10 +14,10 @@ from actors.errors import Forbidden, InvalidInput, NotFound
 from actors.model.ids import is_id
 from jobd.api.views.job_views import AttemptView, JobDetail, JobView
 from jobd.api.views.log_views import LogLine
-from jobd.cli.base.job_lookup import surprise_in
+from jobd.cli.base.job_lookup import CANCEL, DELETE, RETRY, Need, doubtful_folder, surprise_in
 from jobd.cli.base.output import note
 from jobd.client import Client
-from jobd.client.job_names import jobs_named
+from jobd.client.job_names import Named, jobs_named
 from jobd.client.operation import Spec
 from jobd.client.short_ids import id_with_part
 from jobd.repl.table import Table, fields
@@ -34,18 +34,12 @@ class JobHandle:
     """
 
     def __init__(
-        self,
-        client: Client,
-        job_id: str,
-        name: str = "",
-        job_names: Sequence[str] = (),
-        other_project: str = "",
+        self, client: Client, job_id: str, name: str = "", named: Named | None = None
     ) -> None:
         self.id = job_id
         self._client = client
         self._name = name
-        self._job_names = list(job_names)
-        self._other_project = other_project
+        self._named = named
 
     def __repr__(self) -> str:
         return fields(self.get())
@@ -81,31 +75,31 @@ class JobHandle:
 
     def cancel(self, reason: str = "") -> JobDetail:
         """Cancel it."""
-        self._check_only(_GOING)
+        self._check_name(CANCEL, _GOING)
         return self._client.cancel(self, reason)
 
     def retry(self) -> JobHandle:
         """Run it again, as a new job."""
-        self._check_only(_ENDED)
-        if self._other_project:
-            raise _in_doubt(f"{self._name!r} means a job from {self._other_project}")
+        self._check_name(RETRY, _ENDED)
         return JobHandle(self._client, self._client.retry(self).id)
 
     def delete(self) -> None:
         """Delete it."""
-        self._check_only((*_GOING, *_ENDED))
+        self._check_name(DELETE, (*_GOING, *_ENDED))
         self._client.delete(self)
 
-    def _check_only(self, states: tuple[str, ...]) -> None:
-        """Raise InvalidInput when another job of the name may be meant, one in these states."""
-        if not self._name:
+    def _check_name(self, need: Need, states: tuple[str, ...]) -> None:
+        """Raise InvalidInput if the name fits another job in these states, or another project."""
+        if self._named is None:
             return
         listed = self._client.list_jobs(
-            name=self._job_names, state=states, consistency="linearizable"
+            name=self._named.names, state=states, consistency="linearizable"
         )
         found = _without_retried(listed) if states == _ENDED else listed
         if others := [job.id for job in islice(found, _SHOWN) if job.id != self.id]:
             raise _in_doubt(f"{self._name!r} may also mean {', '.join(others)}")
+        if folder := doubtful_folder(need, self._named, self._named.jobs[0]):
+            raise _in_doubt(f"{self._name!r} means a job from {folder}")
 
 
 def _without_retried(newest_first: Iterable[JobView]) -> Iterator[JobView]:
@@ -161,9 +155,7 @@ class Jobs:
             job = named.jobs[0]
             if surprise := surprise_in(reference, named, job):
                 note(f"{reference} means job {job['id']} {surprise}")
-            return JobHandle(
-                self._client, job["id"], reference, named.names, named.other_project(job)
-            )
+            return JobHandle(self._client, job["id"], reference, named)
         if found := self._client.run(id_with_part("job", reference)):
             return JobHandle(self._client, found)
         raise NotFound(f"no job has the id or the name {reference!r}")

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from actors.model.ids import is_id
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, USAGE, Failure
+from jobd.cli.base.job_name import has_derived_name
 from jobd.cli.base.job_results import check_artifacts, check_no_better_job, has_results
 from jobd.cli.base.job_text import display_name
 from jobd.cli.base.namesakes import missing_job_remedy, peek
@@ -49,6 +50,7 @@ class Need(NamedTuple):
     usage: str = ""  # how to give it a job whose artifacts it reads
     takes_sweep: bool = False
     may_be_run: bool = False  # whether the command takes a run if no job has the name
+    verb: str = ""  # what it does to the job, if it asks before it takes another project's
 
     @property
     def uses_results(self) -> bool:
@@ -59,8 +61,9 @@ class Need(NamedTuple):
 NEWEST: Final = Need()
 WHOLE_SWEEP: Final = Need(takes_sweep=True)
 UNFINISHED: Final = Need(refuses=True, ended=False)
-FINISHED: Final = Need(refuses=True, ended=True)
-ONLY: Final = Need(refuses=True)
+CANCEL: Final = Need(refuses=True, ended=False, verb="cancel")
+RETRY: Final = Need(refuses=True, ended=True, verb="retry")
+DELETE: Final = Need(refuses=True, verb="delete")
 KEEP: Final = Need(skips_empty=True)
 RESUME: Final = Need(ended=True, skips_empty=True)
 DOWNLOAD: Final = Need(usage="jobctl job download")
@@ -93,8 +96,7 @@ def look_up(
             exit_code=NOT_FOUND,
         )
     job = _chosen(session, reference, need, places, named)
-    if need.refuses and need.ended:
-        confirm_retry(session, reference, named, job)
+    confirm_change(session, reference, need, named, job)
     _say_choice(session, reference, need, places, named, job)
     if need.usage:
         check_artifacts(session.client, named.jobs, need.usage, may_run=need != FROM_JOB)
@@ -107,14 +109,26 @@ def look_up(
     return session.remember(job)
 
 
-def confirm_retry(session: Session, name: str, named: Named, job: JobJson) -> None:
-    """Ask before a name repeats the work of another project. Raises Failure, Abort."""
-    folder = named.other_project(job)
-    if not folder or job["state"] not in STATES["job", True]:  # the node refuses an unfinished job
+def doubtful_folder(need: Need, named: Named, job: JobJson) -> str:
+    """Return the folder of a job that a command must not take by its name unasked, or "".
+
+    You can cancel or delete a job from anywhere by a name that you have chosen.
+    """
+    if need.verb == "retry" or (need.verb and has_derived_name(job)):
+        return named.other_project(job)
+    return ""
+
+
+def confirm_change(session: Session, name: str, need: Need, named: Named, job: JobJson) -> None:
+    """Ask before a name stops, repeats or deletes another project's job. Raises Failure, Abort."""
+    folder, ended = doubtful_folder(need, named, job), need.verb != "cancel"
+    if not folder or job["state"] not in STATES["job", ended]:  # the node won't change it
         return
-    doubt = f"the finished job named {name} was sent from {folder}, so it may be another project's"
-    remedy = f"If you mean that job, run `jobctl retry {hinted_id(session.client, job['id'])}`."
-    confirm_or_refuse(doubt, "Retry it anyway?", remedy)
+    which = "finished" if ended else "unfinished"
+    doubt = f"the {which} job named {name} was sent from {folder}, so it may be another project's"
+    command = "job delete" if need.verb == "delete" else need.verb
+    remedy = f"If you mean that job, run `jobctl {command} {hinted_id(session.client, job['id'])}`."
+    confirm_or_refuse(doubt, f"{need.verb.capitalize()} it anyway?", remedy)
 
 
 def with_sweep(session: Session, name: str, job_id: str) -> list[str]:

@@ -16,7 +16,7 @@ from jobd.cli.base.deletion import delete_each, even_if_kept_option
 from jobd.cli.base.drawing.display import is_screen
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.gpu_text import use_text
-from jobd.cli.base.job_lookup import ONLY, look_up
+from jobd.cli.base.job_lookup import DELETE, look_up
 from jobd.cli.base.job_text import display_name, shown_type
 from jobd.cli.base.kind_group import KindGroup
 from jobd.cli.base.namesakes import check_name_to_delete, mention_starter
@@ -220,7 +220,7 @@ def cancel(session: Session, jobs: list[Target], *, reason: str) -> None:
     """Cancel jobs.
 
     You can give a name if exactly one unfinished job has that name. If there are several, they are
-    listed and nothing is cancelled.
+    listed and nothing is cancelled. JobD may ask before it takes another folder's job.
     """
     for reference, body in _cancel_each(session, jobs, reason):
         job_id, outcome = body["id"], str(body["state"])
@@ -281,11 +281,12 @@ def delete(session: Session, references: tuple[str, ...], even_if_kept: bool) ->
 
     You can give a name if exactly one job has that name. If there are several, they are listed and
     nothing is deleted. The jobs of a definition need their ids. Kept and unfinished jobs are
-    skipped and named, and the command then fails.
+    skipped and named, and the command then fails. JobD may ask before it takes another folder's
+    job.
     """
     for reference in references:
         check_name_to_delete(session.client, reference)
-    ids = dict.fromkeys(look_up(session, reference, ONLY) for reference in references)
+    ids = dict.fromkeys(look_up(session, reference, DELETE) for reference in references)
 
     def delete_one(job_id: str) -> None:
         session.client.call(Ops.delete_job(job_id, even_if_kept=even_if_kept or None))

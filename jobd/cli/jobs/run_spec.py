@@ -16,6 +16,7 @@ from click.core import ParameterSource
 from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import INVALID_SPEC, USAGE, Failure
+from jobd.cli.base.job_name import name_of, name_of_source
 from jobd.cli.base.questions import answers_of
 from jobd.cli.base.session import Session
 from jobd.cli.jobs.job_forward import Forward, check_forwards
@@ -30,7 +31,6 @@ from jobd.cli.specs.documents import (
     with_input,
 )
 from jobd.cli.specs.file_notes import holding_file_notes, note_files
-from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_spec import (
     check_build_flags,
     keys_of,
@@ -57,8 +57,8 @@ def spec_to_run(
         source = options["image"] or options["module"] or ""
         if options["build"]:
             source = Path(options["build"]).resolve().name
-        command = words or argv or [source.rpartition("/")[2].partition(":")[0]]
-        name = guessed = name_of(command)
+        command = words or argv
+        name = guessed = name_of(command) if command else name_of_source(source)
     with holding_file_notes() as notes:
         spec = spec_of(name, words, argv, request, options)
     # A guessed name, such as `python`, could replace an unrelated schedule.

@@ -14,10 +14,10 @@ from actors.errors import InvalidSpec, TooLarge
 from actors.limits import SPEC_BYTES
 from jobd.cli.base.failure import USAGE, Failure
 from jobd.cli.base.given_input import input_key
+from jobd.cli.base.job_name import name_of
 from jobd.cli.base.options import input_option
 from jobd.cli.base.session import Session
 from jobd.cli.specs.documents import Document, values_of
-from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.job_options import env_file_option, set_option
 from jobd.cli.specs.job_spec import environment_of, pairs, read_spec, what_runs, with_env_file_flag
 from jobd.cli.specs.module_files import with_module_files

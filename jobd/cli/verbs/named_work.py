@@ -15,12 +15,12 @@ from actors import limits
 from jobd.cli.base.ending import shown_id
 from jobd.cli.base.failure import NOT_FOUND, Failure
 from jobd.cli.base.job_lookup import (
-    FINISHED,
+    CANCEL,
     NEWEST,
-    UNFINISHED,
+    RETRY,
     WHOLE_SWEEP,
     Need,
-    confirm_retry,
+    confirm_change,
     surprise_in,
 )
 from jobd.cli.base.namesakes import how_to_stop, mention_definition
@@ -43,7 +43,7 @@ ENDED: Final = {"cancel": False, "retry": True}
 
 def need_of(verb: str) -> Need:
     """Return what a verb needs of a job's name."""
-    return {"wait": WHOLE_SWEEP, "retry": FINISHED, "cancel": UNFINISHED}.get(verb, NEWEST)
+    return {"wait": WHOLE_SWEEP, "retry": RETRY, "cancel": CANCEL}.get(verb, NEWEST)
 
 
 def retries_own_job(definition: Definition) -> bool:
@@ -176,9 +176,9 @@ class NamedWork:
         return only and self._newest([only])
 
     def _separate_job(self, job: JobJson, definition: Definition) -> Target:
-        if self._ended:
-            confirm_retry(self._session, self._name, self._named, job)
-        surprise = surprise_in(self._name, self._named, job, need_of(self._verb))
+        need = need_of(self._verb)
+        confirm_change(self._session, self._name, need, self._named, job)
+        surprise = surprise_in(self._name, self._named, job, need)
         self._note(f"job/{job['id']}", definition.id, surprise)
         return Target("job", self._session.remember(job), definition=definition.id)
 

@@ -282,3 +282,100 @@ def test_a_retry_asks_nothing_within_the_jobs_project(jobctl, run, tmp_path, sen
     run(sent_in, "-f ../dogs/job.json")
     os.chdir(tmp_path / here)
     jobctl("retry", "j", code=0)
+
+
+def state(served, job_id):
+    return served.api("GET", f"/jobs/{job_id}").json.get("state")
+
+
+@pytest.fixture
+def prepare(served, jobctl, run, tmp_path):
+    """Submit a job from `dogs` on which a verb can act, go to `cats`, and return the job's id."""
+
+    def call(verb, line):
+        os.chdir(tmp_path / "dogs")
+        if verb == "delete":
+            job_id, _ = run("dogs", line)
+            served.node.clock.time_ms += 60_000  # deleting a new job waits for this clock
+        else:
+            job_id = jobctl("run", "-d", *shlex.split(line), code=0).text.strip()
+        os.chdir("../cats")
+        return job_id
+
+    return call
+
+
+@pytest.mark.parametrize("verb", ["cancel", "delete"])
+def test_a_derived_name_ends_another_folders_job_only_on_request(
+    served, jobctl, prepare, monkeypatch, verb
+):
+    job_id = prepare(verb, "--send . python t.py")
+    before = state(served, job_id)
+    refusal = jobctl("job", verb, "t", code=64).err
+    assert "/dogs" in refusal.splitlines()[0] and f"{verb} {job_id}`" in refusal
+    with (
+        Client(served.url, token=served.token) as client,
+        pytest.raises(InvalidInput, match="dogs"),
+    ):
+        getattr(Jobs(client)["t"], verb)()
+    monkeypatch.setattr("jobd.cli.base.questions.is_attended", lambda: True)
+    for answer in "ny":
+        monkeypatch.setattr("sys.stdin", io.StringIO(f"{answer}\n"))
+        assert jobctl("job", verb, "t").err.count(f"{verb.title()} it anyway?") == 1
+        assert (state(served, job_id) == before) == (answer == "n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "line",
+    [
+        "--send . make train",
+        "--send . 'make train && echo done'",
+        "--send . bash -c 'make train'",
+        "--send . sh -c 'make train'",
+        "--send . python -m pkg.fit",
+        f"--send . torchrun --rdzv-id {'x' * 200} t.py",
+        "--workspace . ./Train --fast",
+        "-t python t.py",
+        "-t js --module t.js",
+        "--send . --image example.org/ml/torch:2",
+        "--send . --image alpine make train",
+        "--send . --image alpine 'make train && echo done'",
+        "--send . --image alpine sh -c 'make train'",
+        "--build .",
+        "--build . make train",
+    ],
+    ids=lambda line: line[:50],
+)
+def test_every_derived_name_is_in_doubt_in_another_folder(served, jobctl, prepare, tmp_path, line):
+    write(tmp_path, {"dogs/Dockerfile": "FROM alpine", "dogs/Train": "#!/bin/sh", "dogs/t.js": "1"})
+    job = served.api("GET", f"/jobs/{prepare('cancel', line)}").json
+    refused = jobctl("cancel", job["name"])
+    assert (refused.code, "another project's" in refused.err) == (64, True), job["command"]
+
+
+@pytest.mark.slow
+def test_a_definition_of_the_same_name_lifts_no_doubt(jobctl, prepare):
+    jobctl("job", "create", "train", "--cron", "0 3 * * *", "true", code=0)
+    prepare("cancel", "--send . make train")
+    assert "another project's" in jobctl("cancel", "train", code=64).err
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("verb", ["cancel", "delete"])
+def test_a_chosen_name_an_id_or_your_project_is_not_in_doubt(jobctl, prepare, tmp_path, verb):
+    prepare(verb, "--name t --send . python t.py --mode t")
+    jobctl("job", verb, "t", code=0)
+    jobctl("job", verb, prepare(verb, "--send . make other"), code=0)
+    prepare(verb, "--send . make train")
+    write(tmp_path, {"dogs/model/weights": ""})
+    os.chdir(tmp_path / "dogs/model")
+    jobctl("job", verb, "train", code=0)
+
+
+@pytest.mark.slow
+def test_nothing_is_asked_about_a_job_that_would_not_change(jobctl, prepare):
+    prepare("delete", "--send . make done")
+    assert "had already finished" in jobctl("cancel", "done", code=0).err
+    prepare("cancel", "--send . make waits")
+    assert "another project's" not in jobctl("job", "delete", "waits").err

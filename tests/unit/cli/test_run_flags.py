@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from actors.core.spec import parse_job
+from jobd.cli.base.job_name import name_of
 from jobd.cli.jobs.job_create import create, run
 from jobd.cli.specs.documents import Document
-from jobd.cli.specs.job_name import name_of
 from jobd.cli.specs.overrides import overridden
 from tests.unit.cli.jobs import newest, spec_of
 

@@ -1,13 +1,17 @@
-"""Name a job after its command."""
+"""Name a job after its command, and recognize such a name."""
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Sequence
 from itertools import pairwise
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from jobd.client.job_names import SCRIPT_SUFFIXES
+from jobd.client.job_names import SCRIPT_SUFFIXES, folder_of
+
+if TYPE_CHECKING:
+    from jobd.client.json_views import JobJson
 
 _INTERPRETER: Final = (
     r"python[\d.]*|(ba|z)?sh|node|deno|bun|ruby|perl|julia|Rscript|uv|torchrun|accelerate"
@@ -26,6 +30,31 @@ def name_of(words: Sequence[str]) -> str:
         program = _target_in(rest) or program
     name = re.sub(r"[^a-z0-9._-]+", "-", program.lower()).strip("-._")
     return name[:63] or "run"
+
+
+def name_of_source(source: str) -> str:
+    """Return a name for a job without a command: its image's, its module's or its build's."""
+    return name_of([source.rpartition("/")[2].partition(":")[0]])
+
+
+def has_derived_name(job: JobJson) -> bool:
+    """Return whether a job has the name that it would get without `--name`.
+
+    The same command gets that name in every project.
+    """
+    name, words = job["name"], job.get("command", "").replace("'", "").split()
+    if re.fullmatch(_SCRIPT, name):  # a long command is cut off, perhaps before its script
+        return True
+    if job["type"] != "container":
+        return name == name_of(words)
+    match words:
+        case ["--build", context]:
+            return name == name_of_source(os.path.normpath(f"{folder_of(job)}/{context}"))
+        case [image]:
+            return name == name_of_source(image)
+        case ["--build", _, *command] | [_, *command]:
+            return name == name_of(command)
+    return False
 
 
 def _script_in(args: Sequence[str]) -> str:
