@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import io
-import posixpath
 import tarfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator
@@ -23,14 +22,16 @@ from actors.core.files.listing import (
     is_private,
 )
 from actors.errors import InvalidInput, TooLarge
-from actors.folders.packing import SPECIAL, Packed, Progress, Skipped, Store, skipping, split
+from actors.folders.packing import SPECIAL, Packed, Progress, Store, dangling_links, split
 from actors.folders.tar_reader import Readable, TarReader
+from actors.folders.walking import Skipped, skipping
 
 TAR_END: Final = bytes(2 * tarfile.BLOCKSIZE)
 _TYPES: Final = {"file": tarfile.REGTYPE, "directory": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
 SET_MTIME_S: Final = 946_684_800  # for an entry without a time; zip can't store one before 1980
 _PADDING_BYTES: Final = 4 * 1024 * 1024  # tar pads an archive to a multiple of its record size
 _BUFFER_BYTES: Final = 64 * 1024
+_NOT_COPIED: Final = "it couldn't be copied, or isn't a regular file, a folder or a link"
 _MALFORMED: Final = (tarfile.TarError, gzip.BadGzipFile, zlib.error, EOFError)
 
 
@@ -56,6 +57,15 @@ def tar_header(entry: FileEntry, *, prefix: str = "", world_writable: bool = Fal
 def tar_padding(size_bytes: int) -> bytes:
     """Return the bytes that follow the data of a file of this size."""
     return bytes(-size_bytes % tarfile.BLOCKSIZE)
+
+
+def member_pieces(member: tarfile.TarInfo, data: Readable) -> Iterator[bytes]:
+    """Yield a member of a tar archive. No piece is empty."""
+    yield member.tobuf(tarfile.PAX_FORMAT)
+    while piece := data.read(limits.FILE_CHUNK_BYTES):
+        yield piece
+    if padding := tar_padding(member.size):
+        yield padding
 
 
 def tar_size(entries: Iterable[FileEntry]) -> int:
@@ -88,15 +98,13 @@ def pack_tar(
     rename: Callable[[str], str | None] | None = None,
     progress: Progress | None = None,
     strict: bool = True,
-    top: str = "",
 ) -> Packed:
     """Read a tar archive, plain or compressed with gzip, and return its file set.
 
     `rename` returns the path in the set for the path of a member, or None to leave it out. For
-    `strict`, see `packing.pack`. An absolute link into `top`, where the files were, becomes a
-    relative link. Raises InvalidInput, TooLarge.
+    `strict`, see `packing.pack`. Raises InvalidInput, TooLarge.
     """
-    reader = _Reader(store, rename or (lambda path: path), progress, strict, top)
+    reader = _Reader(store, rename or (lambda path: path), progress, strict)
     try:
         reader.read(_uncompressed(stream))
     except _MALFORMED as error:
@@ -104,7 +112,15 @@ def pack_tar(
             f"the data isn't a complete tar archive: {error}",
             remedy="Send a tar archive, either uncompressed or compressed with gzip.",
         ) from None
-    return Packed(list(reader.entries.values()), reader.skipped, {})
+    return Packed(list(reader.entries.values()), list(reader.skipped.values()), {})
+
+
+def skipped_in_archive(packed: Packed) -> list[Skipped]:
+    """Return the entries that are missing from the artifacts of a container or a pool."""
+    return [
+        each._replace(reason=_NOT_COPIED) if each.reason == SPECIAL else each
+        for each in packed.skipped
+    ] + dangling_links(packed)
 
 
 class _Raw(io.RawIOBase):
@@ -133,15 +149,13 @@ class _Reader:
         rename: Callable[[str], str | None],
         progress: Progress | None,
         strict: bool,
-        top: str,
     ) -> None:
         self.entries: dict[str, FileEntry] = {}  # as in tar, the last member with a path counts
-        self.skipped: list[Skipped] = []
+        self.skipped: dict[str, Skipped] = {}
         self._store = store
         self._rename = rename
         self._progress = progress
         self._strict = strict
-        self._top = top
         self._size_bytes = 0
         self._name_bytes = 0
 
@@ -166,8 +180,13 @@ class _Reader:
     def _add(self, archive: TarReader, member: tarfile.TarInfo) -> None:
         entry = None
         if path := self._path(member.name):
-            with skipping(path, self.skipped, strict=self._strict):
+            skipped: list[Skipped] = []
+            with skipping(path, skipped, strict=self._strict):
                 entry = self._entry(member, path)
+            if entry is None:
+                self.skipped[path] = skipped[0] if skipped else Skipped(path, SPECIAL)
+            else:
+                self.skipped.pop(path, None)
             if entry is None or path not in self.entries or member.issym():
                 self._name_bytes += len(path) + len(entry.target if entry else member.linkname)
         self._size_bytes += entry.size_bytes if entry is not None else member.size
@@ -189,13 +208,9 @@ class _Reader:
         if member.isdir():
             return FileEntry(path, "directory")
         if member.issym():
-            target = member.linkname
-            if self._top and f"{target}/".startswith(f"{self._top}/"):
-                target = posixpath.relpath(target, posixpath.dirname(f"{self._top}/{path}"))
-            check_link(path, target)
-            return FileEntry(path, "link", target=target)
+            check_link(path, member.linkname)
+            return FileEntry(path, "link", target=member.linkname)
         if not member.islnk():
-            self.skipped.append(Skipped(path, SPECIAL))
             return None
         original = self.entries.get(self._path(member.linkname) or "")
         if original is None or original.kind != "file":

@@ -5,7 +5,8 @@ the link is replaced with the target's contents, which would otherwise be delete
 directory. No link that leads out of the directory is followed.
 
 The artifacts of a container or a pool arrive as a tar archive, in which a pipe stands for each
-entry that couldn't be copied.
+entry that couldn't be copied. A keeper on Ray uses this module, so it needs only the standard
+library.
 """
 
 from __future__ import annotations
@@ -14,21 +15,28 @@ import os
 import posixpath
 import stat
 import tarfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import cache, cached_property
 from itertools import islice
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from actors import limits
-from actors.core.files.links import Links
-from actors.core.files.listing import FileEntry
+from actors.core.files.links import MOST_LINKS, Links, stays_inside
 from actors.core.files.patterns import Patterns
-from actors.core.files.work_port import FINISHED, Check
+from actors.core.files.work_port import FINISHED, SEEN_AT, Check
 from actors.errors import InvalidInput
-from actors.folders.packing import SPECIAL, Found, Packed, Skipped, is_folder, link_of, walk
+from actors.folders.walking import Found, Skipped, is_folder, link_text, walk
 
-_NOT_COPIED: Final = "it couldn't be copied, or isn't a regular file, a folder or a link"
+_IN_CONTAINER: Final = Path("/jobd/work")
+
+
+class _Outline(NamedTuple):
+    """An entry without contents."""
+
+    path: str
+    target: str = ""
 
 
 def matching_files(
@@ -69,17 +77,35 @@ def artifacts_in(
     return artifacts
 
 
+def add_artifacts(
+    archive: tarfile.TarFile,
+    top: Path,
+    patterns: Patterns,
+    is_wanted: Callable[[Found], bool] = bool,
+) -> list[str]:
+    """Add the wanted artifacts, and return all paths but folders. Raises InvalidInput, OSError."""
+    skipped: list[Skipped] = []
+    artifacts = list(filter(is_wanted, artifacts_in(top, patterns, skipped)))
+    for found in artifacts:
+        try:
+            archive.add(found.source, found.path, recursive=False)
+        except PermissionError:
+            archive.addfile(stand_in(found.path))
+        archive.members.clear()  # type: ignore[attr-defined]
+    for each in skipped:
+        archive.addfile(stand_in(each.path))
+    return [each.path for each in artifacts if not is_folder(each.stat)]
+
+
 def as_seen_by_job(top: Path) -> Path:
     """Return the path that a part of a folder had while its job was running."""
     return Path(str(top.parent).removesuffix(FINISHED), top.name)
 
 
-def dangling_links(packed: Packed) -> list[Skipped]:
-    """Return the links whose targets aren't among the artifacts."""
-    return [
-        Skipped(path, f"it is a link to {target!r}, which isn't among the artifacts")
-        for path, target in Links(packed.entries).dangling().items()
-    ]
+def note_seen_at(top: Path, directory: str) -> None:
+    """Record the path that a container gives a job's folder, for the links that it makes."""
+    with suppress(OSError):  # the job's result then names such a link
+        top.with_name(SEEN_AT).write_text(directory, "utf-8")
 
 
 def stand_in(path: str) -> tarfile.TarInfo:
@@ -89,23 +115,17 @@ def stand_in(path: str) -> tarfile.TarInfo:
     return member
 
 
-def skipped_in_archive(packed: Packed) -> list[Skipped]:
-    """Return the entries that are missing from the artifacts of a container or a pool."""
-    return [
-        each._replace(reason=_NOT_COPIED) if each.reason == SPECIAL else each
-        for each in packed.skipped
-    ] + dangling_links(packed)
+def _outline(found: Found) -> _Outline | None:
+    """Return None for a link that a set can't contain."""
+    if not stat.S_ISLNK(found.stat.st_mode):
+        return _Outline(found.path)
+    with suppress(InvalidInput):
+        if stays_inside(found.path, target := link_text(found)):
+            return _Outline(found.path, target)
+    return None
 
 
-def _outline(found: Found) -> FileEntry | None:
-    """Return an entry without contents, or None for a link that a set can't contain."""
-    try:
-        return link_of(found) if stat.S_ISLNK(found.stat.st_mode) else FileEntry(found.path)
-    except InvalidInput:
-        return None
-
-
-def _first_step(link: FileEntry, links: Links) -> str | None:
+def _first_step(link: _Outline, links: Links) -> str | None:
     """Return the path that a link names, without following a link at that path."""
     folder, name = posixpath.split(posixpath.join(posixpath.dirname(link.path), link.target))
     return None if (at := links.resolve(folder)) is None else posixpath.join(at, name) or None
@@ -156,17 +176,28 @@ class _Copier:
         self._skipped += skipped
         return contents
 
-    def _rebased(self, link: str) -> Path:
-        """Follow a link. An absolute link may name the folder by the path that its job saw."""
-        target, former = Path(os.path.realpath(link)), as_seen_by_job(self._top)
-        if former == self._top or not target.is_relative_to(former):
-            return Path(link)
-        return self._top / target.relative_to(former)
+    @cached_property
+    def _aliases(self) -> list[Path]:
+        """The other paths by which the job's absolute links may name the folder."""
+        aliases = [as_seen_by_job(self._top), _IN_CONTAINER]
+        with suppress(OSError, ValueError):
+            aliases.append(Path((self._top.parent / SEEN_AT).read_text("utf-8")))
+        return [Path(os.path.realpath(each)) for each in aliases]
+
+    def _rebased(self, path: Path) -> Path:
+        """Return a path whose links lead where they led the job, as far as that is the folder."""
+        for _ in range(MOST_LINKS):
+            target = Path(os.path.realpath(path))
+            alias = next(filter(target.is_relative_to, self._aliases), None)
+            if alias is None or target.is_relative_to(self._top):
+                break
+            path = self._top / target.relative_to(alias)
+        return path
 
     def _target_of(self, link: Found, above: tuple[Path, ...]) -> Path | None:
         """Return a link's real target, unless that is outside, missing or a folder around it."""
         try:
-            target = Path(os.path.realpath(self._rebased(link.source), strict=True))
+            target = Path(os.path.realpath(self._rebased(Path(link.source)), strict=True))
         except (OSError, RecursionError):
             return None
         is_loop = any(folder.is_relative_to(target) for folder in above)

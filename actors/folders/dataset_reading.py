@@ -18,15 +18,8 @@ from actors import limits
 from actors.core.files.listing import check_path
 from actors.core.files.packs import Member, cut
 from actors.errors import InvalidInput
-from actors.folders.packing import (
-    READ_FLAGS,
-    FileChanged,
-    Found,
-    is_executable,
-    is_folder,
-    link_of,
-    reading,
-)
+from actors.folders.packing import READ_FLAGS, FileChanged, is_executable, link_of
+from actors.folders.walking import Found, is_folder, reading
 
 Version = tuple[int, int, int]  # the modification time, the change time and the inode
 

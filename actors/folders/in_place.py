@@ -19,10 +19,11 @@ from actors.core.files.listing import digest_of
 from actors.core.files.patterns import Patterns, names_of
 from actors.core.files.work_port import Check
 from actors.errors import Corrupt, NotFound
-from actors.folders.archives import pack_tar
-from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
-from actors.folders.packing import Found, Packed, Progress, Skipped, pack
+from actors.folders.archives import pack_tar, skipped_in_archive
+from actors.folders.collecting import artifacts_in
+from actors.folders.packing import Packed, Progress, dangling_links, pack
 from actors.folders.tar_reader import Readable, TarReader
+from actors.folders.walking import Found, Skipped
 
 OpenArchive = Callable[[], AbstractContextManager[Readable]]
 

@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from actors import limits
-from actors.folders.packing import Found
+from actors.folders.walking import Found
 
 # A file may change again without getting a new time if its file system has a coarse clock.
 SETTLED_NS: Final = 2_000_000_000

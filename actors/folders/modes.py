@@ -9,7 +9,7 @@ from typing import Final
 
 from actors.core.files.listing import FileEntry
 from actors.core.python.variables import ARGUMENT_FILES
-from actors.folders.packing import walk
+from actors.folders.walking import walk
 
 _PRIVATE: Final = 0o077  # the node's own umask
 

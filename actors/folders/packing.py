@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import errno
 import os
 import stat
-from collections.abc import Callable, Collection, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Iterable
 from io import BufferedReader
-from pathlib import Path
-from typing import Final, NamedTuple, Protocol
+from typing import Final, Protocol
 
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.links import Links
 from actors.core.files.listing import (
     FileEntry,
     build_listing,
@@ -24,25 +22,17 @@ from actors.core.files.listing import (
     is_private,
 )
 from actors.errors import InvalidInput
+from actors.folders.walking import Found, Skipped, is_folder, link_text, read_error, reading, skip
 
 Store = Callable[[str, bytes], object]  # receives the digest and the data of each chunk
 Progress = Callable[[int], object]  # receives each number of bytes done; raise in it to cancel
 
 _IS_WINDOWS: Final = os.name == "nt"
-_JUNCTION: Final = 0xA0000003
 # Without O_NONBLOCK, opening would wait forever if a FIFO had taken the file's place.
 READ_FLAGS: Final = os.O_RDONLY | sum(
     getattr(os, name, 0) for name in ("O_NOFOLLOW", "O_NONBLOCK", "O_BINARY")
 )
 SPECIAL: Final = "it isn't a regular file, a folder or a link"
-# These concern one entry. Any other error, as of a failing disk, is no reason to drop a file.
-_OF_ONE_ENTRY: Final = frozenset(
-    (errno.EACCES, errno.EPERM, errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
-)
-
-
-class _DiskError(InvalidInput):
-    """Reading failed for a cause that may affect every file, so skipping one would not help."""
 
 
 class FileChanged(InvalidInput):
@@ -53,21 +43,6 @@ class FileChanged(InvalidInput):
             f"{source} changed while it was being read",
             remedy="Try again when nothing is writing to it, or leave it out.",
         )
-
-
-class Found(NamedTuple):
-    """Something on disk at `source`, its `path` in the set, and the result of `lstat`."""
-
-    source: str
-    path: str
-    stat: os.stat_result
-
-
-class Skipped(NamedTuple):
-    """A path that was left out of a set, and why."""
-
-    path: str
-    reason: str
 
 
 class DigestCache(Protocol):
@@ -141,58 +116,6 @@ class Packed:
             raise FileChanged(self._places[digest][0])
 
 
-def walk(
-    source: Path,
-    target: str = "",
-    keep: Callable[[str, bool], bool] | None = None,
-    skipped: list[Skipped] | None = None,
-) -> Iterator[Found]:
-    """Yield a file, or everything in a folder, with the paths that it gets below `target`.
-
-    `keep(path, is_folder)` filters the contents of a folder. With `skipped`, a folder or an entry
-    that can't be read is added to that list instead of being an error. Raises InvalidInput.
-    """
-    with reading(str(source)):
-        top = Found(str(source), target.strip("/"), source.lstat())
-    if not is_folder(top.stat):
-        yield top._replace(path=top.path or source.name)
-        return
-    if top.path:
-        yield top
-    folders = [top]
-    while folders:
-        folder = folders.pop()
-        for found in _children(folder, keep, skipped):
-            yield found
-            if is_folder(found.stat):
-                folders.append(found)
-
-
-def _children(
-    folder: Found, keep: Callable[[str, bool], bool] | None, skipped: list[Skipped] | None
-) -> Iterator[Found]:
-    prefix = f"{folder.path}/" if folder.path else ""
-    notes, strict = [] if skipped is None else skipped, skipped is None
-    children: list[os.DirEntry[str]] = []
-    with skipping(folder.path, notes, strict=strict or not folder.path), reading(folder.source):
-        children = list(os.scandir(folder.source))
-    for each in children:
-        path = prefix + each.name
-        try:
-            # On Windows, the status that comes with a folder's listing may be out of date.
-            status = os.lstat(each.path)
-        except OSError as error:
-            _skip(path, _read_error(each.path, error), notes, strict=strict)
-            continue
-        if keep is None or keep(path, is_folder(status)):
-            yield Found(each.path, path, status)
-
-
-def is_folder(status: os.stat_result) -> bool:
-    """Return whether this is a real folder. A junction of Windows only has the mode of one."""
-    return stat.S_ISDIR(status.st_mode) and getattr(status, "st_reparse_tag", 0) != _JUNCTION
-
-
 def pack(
     found: Iterable[Found],
     *,
@@ -224,7 +147,7 @@ def pack(
             else:
                 skipped.append(Skipped(each.path, SPECIAL))
         except InvalidInput as error:
-            _skip(each.path, error, skipped, strict=strict)
+            skip(each.path, error, skipped, strict=strict)
         check_size(len(entries) + len(files) + len(skipped), size_bytes)
     for each in files:
         if progress is not None:
@@ -232,36 +155,23 @@ def pack(
         try:
             entries.append(_file(each, store, cache, progress))
         except OSError as error:
-            _skip(each.path, _read_error(each.source, error), skipped, strict=strict)
+            skip(each.path, read_error(each.source, error), skipped, strict=strict)
         except InvalidInput as error:
-            _skip(each.path, error, skipped, strict=strict)
+            skip(each.path, error, skipped, strict=strict)
     return Packed(entries, skipped, {each.path: each.source for each in files})
 
 
-@contextmanager
-def skipping(path: str, skipped: list[Skipped], *, strict: bool) -> Iterator[None]:
-    """Unless `strict`, note a path that a set can't contain instead of raising its error."""
-    try:
-        yield
-    except InvalidInput as error:
-        _skip(path, error, skipped, strict=strict)
-
-
-def _skip(path: str, error: InvalidInput, skipped: list[Skipped], *, strict: bool) -> None:
-    if strict or isinstance(error, _DiskError):
-        raise error
-    cause = error.__cause__  # its message would repeat the path, which may be very long
-    reason = f"it can't be read: {cause.strerror}" if isinstance(cause, OSError) else error.message
-    skipped.append(Skipped(*(each.encode(errors="replace").decode() for each in (path, reason))))
+def dangling_links(packed: Packed) -> list[Skipped]:
+    """Return the links whose targets aren't among the artifacts."""
+    return [
+        Skipped(path, f"it is a link to {target!r}, which isn't among the artifacts")
+        for path, target in Links(packed.entries).dangling().items()
+    ]
 
 
 def link_of(found: Found) -> FileEntry:
     """Return the entry of a link. Raises InvalidInput if a set can't contain it."""
-    with reading(found.source):
-        target = os.readlink(found.source)  # noqa: PTH115 - a Path would normalize the target
-    if _IS_WINDOWS:
-        target = target.replace("\\", "/")
-    check_link(found.path, target)
+    check_link(found.path, target := link_text(found))
     return FileEntry(found.path, "link", target=target)
 
 
@@ -323,19 +233,3 @@ def is_executable(found: Found) -> bool:
 
 def _open(source: str) -> BufferedReader:
     return open(os.open(source, READ_FLAGS), "rb")  # noqa: PTH123 - it opens a descriptor
-
-
-@contextmanager
-def reading(source: str) -> Iterator[None]:
-    """Turn an OSError into InvalidInput that names its file, or else `source`."""
-    try:
-        yield
-    except OSError as error:
-        raise _read_error(source, error) from error
-
-
-def _read_error(source: str, cause: OSError) -> InvalidInput:
-    kind = InvalidInput if cause.errno in _OF_ONE_ENTRY else _DiskError
-    error = kind(f"can't read {cause.filename or source}: {cause.strerror}")
-    error.__cause__ = cause
-    return error

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Literal
 
 from actors.core.files.listing import FileEntry, digest_of
-from actors.folders.packing import is_folder
+from actors.folders.walking import is_folder
 
 State = Literal["missing", "same", "different", "blocked"]
 Version = tuple[int, int, int]

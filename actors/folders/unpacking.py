@@ -25,8 +25,9 @@ from actors import limits
 from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry, Read, check_entries
 from actors.errors import Conflict, Corrupt, InvalidInput, JobdError, ReadOnly
-from actors.folders.packing import Progress, is_folder
+from actors.folders.packing import Progress
 from actors.folders.resuming import Present, status_of, version_of
+from actors.folders.walking import is_folder
 
 # Creates a file without reading its chunks, or returns False.
 Supply = Callable[[FileEntry, Path], bool]

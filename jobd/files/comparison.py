@@ -8,7 +8,8 @@ from functools import cache
 from pathlib import Path
 
 from actors.core.files.listing import FileEntry
-from actors.folders.packing import Found, pack
+from actors.folders.packing import pack
+from actors.folders.walking import Found
 from jobd.files.downloads.received import Received
 from jobd.files.sources import Source, select
 

@@ -15,7 +15,7 @@ from stat import S_ISLNK
 from typing import Final
 
 from actors.errors import InvalidInput
-from actors.folders.packing import Found, is_folder
+from actors.folders.walking import Found, is_folder
 from jobd.files.answers import Unanswered
 from jobd.files.choosing.credential_names import is_likely, is_suggestive
 from jobd.files.choosing.dockerignore import with_folders

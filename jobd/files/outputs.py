@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from actors.core.files.nesting import folders_of, is_inside
-from actors.folders.packing import Found, is_folder
+from actors.folders.walking import Found, is_folder
 from jobd.files.choosing.selection import Selection
 from jobd.files.downloads.earlier_downloads import earlier_downloads
 from jobd.files.downloads.received import with_jobs

@@ -23,8 +23,9 @@ from actors.core.files.workspace_update import LOCAL_STATE
 from actors.core.python.variables import ARGUMENT_FILES, OWN_PACKAGE
 from actors.errors import InvalidInput
 from actors.folders.first_line import SHELL_SUFFIXES, has_windows_line_ending
-from actors.folders.packing import Found, Packed, link_of, pack, walk
+from actors.folders.packing import Packed, link_of, pack
 from actors.folders.script_modules import read_modules
+from actors.folders.walking import Found, walk
 from actors.model.build import DOCKERFILE, DOCKERIGNORE, dockerfile_in_set
 from actors.model.notice import Notice
 from jobd.files.cache_files import is_news

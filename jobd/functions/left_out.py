@@ -12,7 +12,7 @@ from typing import Final
 
 from actors.core.python.variables import OWN_PACKAGE
 from actors.errors import InvalidInput, TooLarge
-from actors.folders.packing import is_folder
+from actors.folders.walking import is_folder
 from jobd.client.sent_again import absolute
 from jobd.files.choosing.ignore import IGNORED, JOBDIGNORE, IgnoreRules, data_folders
 from jobd.files.choosing.selection import select_folder

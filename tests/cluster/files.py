@@ -6,7 +6,8 @@ import urllib.request
 from contextlib import contextmanager
 
 from actors.core.files.bundle import bundles
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 
 RAW = {"Content-Type": "application/octet-stream"}
 VERIFY = "sha256sum --quiet --strict -c sums"  # fails unless the job has all its files, intact

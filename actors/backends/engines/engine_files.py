@@ -18,8 +18,8 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import Check
 from actors.errors import Unavailable
 from actors.folders.collecting import artifacts_in
-from actors.folders.packing import Found, Skipped, is_folder, walk
 from actors.folders.tar_reader import Readable
+from actors.folders.walking import Found, Skipped, is_folder, walk
 
 _log: Final = logging.getLogger(__name__)
 

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple, Protocol
 
 from actors.core.files.saved_state import CHECKPOINT
 from actors.core.files.work_port import FILES, Check
-from actors.folders.packing import Found, Skipped, is_folder, walk
+from actors.folders.walking import Found, Skipped, is_folder, walk
 
 SPARE_NAME: Final = "changing"  # in a job folder; the engine may leave a hard link there
 

@@ -40,19 +40,15 @@ from actors.core.files.work_port import (
     CopyReport,
 )
 from actors.errors import Corrupt, NotFound, Unavailable
-from actors.folders.archives import pack_tar
-from actors.folders.collecting import (
-    artifacts_in,
-    dangling_links,
-    matching_files,
-    skipped_in_archive,
-)
+from actors.folders.archives import pack_tar, skipped_in_archive
+from actors.folders.collecting import artifacts_in, matching_files
 from actors.folders.environments import moved_warnings
 from actors.folders.in_place import ArchiveInPlace, FolderInPlace, InPlace, OpenArchive
 from actors.folders.known_digests import KnownDigests
-from actors.folders.packing import Packed, Progress, Skipped, Store, is_folder, pack
+from actors.folders.packing import Packed, Progress, Store, dangling_links, pack
 from actors.folders.removing import remove_tree
 from actors.folders.tar_reader import Readable, TarReader
+from actors.folders.walking import Skipped, is_folder
 from actors.model.leftovers import SkippedCache
 from actors.model.notice import Notice
 from actors.system.replace_file import replace_file

@@ -26,20 +26,9 @@ from actors.core.files.work_port import FILES, FROM_IMAGE, Check
 from actors.errors import InvalidInput, NotFound, Unavailable
 from actors.folders.collecting import as_seen_by_job
 from actors.folders.in_place import ArchiveInPlace, is_inside
-from actors.folders.packing import (
-    READ_FLAGS,
-    FileChanged,
-    Found,
-    Packed,
-    Progress,
-    Skipped,
-    Store,
-    is_folder,
-    reading,
-    split,
-    walk,
-)
+from actors.folders.packing import READ_FLAGS, FileChanged, Packed, Progress, Store, split
 from actors.folders.state_archive import path_inside
+from actors.folders.walking import Found, Skipped, is_folder, reading, walk
 
 
 def parts_of(work: WorkDirectories, folder: str) -> dict[str, Path]:

@@ -21,8 +21,8 @@ from actors.backends.job_folders.sent_files import SENT
 from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.backends.spool.spool import attempt_of
 from actors.core.files.work_port import FILES, FINISHED, Check
-from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
+from actors.folders.walking import is_folder, walk
 
 _WHAT: Final = "the job's folder"
 _BY_NODE: Final = ("ready", SENT, "checkpoint")  # a folder that a job has used has one of these

@@ -24,7 +24,7 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.work_port import ENTRIES, FILES, PARTIAL, Check
 from actors.core.files.workspace_update import Downloads
 from actors.folders.archives import time_in_archive
-from actors.folders.packing import is_folder, walk
+from actors.folders.walking import is_folder, walk
 from actors.model.notice import Notice
 
 SENT: Final = "sent"

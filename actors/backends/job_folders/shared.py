@@ -43,8 +43,8 @@ from actors.core.files.times import as_arriving
 from actors.core.files.work_port import FILES, REPLACEABLE, Check
 from actors.core.files.workspace_update import LocalChanges
 from actors.folders.access_lists import keep_deletable
-from actors.folders.packing import is_folder, walk
 from actors.folders.removing import remove_tree
+from actors.folders.walking import is_folder, walk
 from actors.model.notice import Notice
 
 _WHAT: Final = "the job's folder"

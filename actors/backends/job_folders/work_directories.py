@@ -5,6 +5,7 @@
             checkpoint/      $JOBD_CHECKPOINT
             files/           a resumable job's working directory, else the attempts' artifacts
             image            the image whose directory is in a container's `files/`
+            seen-at          the directory of a container at which `files/` was mounted too
             linked           says that it may share files with other folders (`linked_files.py`)
             abandoned-*/     a state that a move has set aside (see `core/job/files/moves.py`)
             stray-*/         files that other jobs wrote to its path while it was renamed
@@ -67,7 +68,6 @@ from actors.core.files.kept import (
     workspace_folder,
     workspace_named,
 )
-from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.listing import FileEntry, Read
 from actors.core.files.patterns import Patterns
 from actors.core.files.times import as_arriving
@@ -84,11 +84,12 @@ from actors.core.files.work_port import (
     Stage,
 )
 from actors.core.python.variables import ARGUMENT_FILES, RESULT_FILES
-from actors.folders.archives import pack_tar
-from actors.folders.collecting import artifacts_in, dangling_links, skipped_in_archive
+from actors.folders.archives import pack_tar, skipped_in_archive
+from actors.folders.collecting import artifacts_in
 from actors.folders.modes import apply_umask
-from actors.folders.packing import Packed, Skipped, Store, is_folder, pack, walk
+from actors.folders.packing import Packed, Store, dangling_links, pack
 from actors.folders.removing import remove_tree
+from actors.folders.walking import Skipped, is_folder, walk
 from actors.model import keys
 from actors.model.ids import is_id
 
@@ -283,8 +284,7 @@ class WorkDirectories:
                 check()
                 return path
 
-            top = f"/{CONTAINER_WORK}"
-            packed = pack_tar(archive, store=store, rename=same_path, strict=False, top=top)
+            packed = pack_tar(archive, store=store, rename=same_path, strict=False)
         packed.skipped = skipped_in_archive(packed)
         return packed
 

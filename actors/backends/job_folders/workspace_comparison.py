@@ -16,7 +16,8 @@ from actors.core.files.workspace_conflicts import OutOfTime, differs_by_stamp
 from actors.core.files.workspace_update import contents_in
 from actors.errors import InvalidInput
 from actors.folders.known_digests import KnownDigests
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from actors.model.workspace_files import AskedFile, HeldFile, There
 from actors.system.replace_file import replace_file
 

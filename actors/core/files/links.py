@@ -3,23 +3,42 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
+from typing import Final, Protocol
 
-from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import names_of
 
-_DEPTH: Final = 40  # links in a chain; Linux follows no more either
+MOST_LINKS: Final = 40  # in a chain; Linux follows no more either
+
+
+class Entry(Protocol):
+    """A file, a folder or a link."""
+
+    @property
+    def path(self) -> str:
+        """Its place in the tree."""
+
+    @property
+    def target(self) -> str:
+        """Empty unless it is a link."""
+
+
+def stays_inside(path: str, target: str) -> bool:
+    """Return whether a link can't lead out of its tree, whatever other links there are."""
+    names = names_of(target)
+    up = names.count("..")
+    # A `..` is safe only at the start, because any name before it may itself be a link.
+    return target[:1] not in ("", "/") and up <= path.count("/") and ".." not in names[up:]
 
 
 class Links:
     """The tree that some entries form. The empty path is its top."""
 
-    def __init__(self, entries: Iterable[FileEntry]) -> None:
+    def __init__(self, entries: Iterable[Entry]) -> None:
         self._targets: dict[str, str] = {}
         self._ends: dict[str, str | None] = {}
         self._paths = {""}
         for entry in entries:
-            if entry.kind == "link":
+            if entry.target:
                 self._targets[entry.path] = entry.target
             path = entry.path
             while path not in self._paths:
@@ -35,7 +54,7 @@ class Links:
         return {path: to for path, to in self._targets.items() if self.resolve(path) is None}
 
     def _follow(self, at: str, path: str, depth: int) -> str | None:
-        if path.startswith("/") or depth > _DEPTH:
+        if path.startswith("/") or depth > MOST_LINKS:
             return None
         for name in names_of(path):
             if name == ".." and at:

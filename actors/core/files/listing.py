@@ -25,6 +25,7 @@ import msgspec
 from msgspec.structs import replace
 
 from actors import limits
+from actors.core.files.links import stays_inside
 from actors.errors import InvalidInput, TooLarge
 
 T = TypeVar("T")
@@ -144,10 +145,7 @@ def _check_segments(path: str) -> None:
 def check_link(path: str, target: str) -> None:
     """Raise InvalidInput unless the link at `path` stays inside its set."""
     _check_text(target, path)
-    segments = [each for each in target.split("/") if each not in ("", ".")]
-    up = segments.count("..")
-    # A `..` is safe only at the start, because any segment before it may itself be a link.
-    if not target or target[0] == "/" or up > path.count("/") or ".." in segments[up:]:
+    if not stays_inside(path, target):
         raise InvalidInput(
             f"the link {path!r} points to {target!r}, which may be outside of the files",
             remedy="Replace the link with a copy of its target, or leave it out.",

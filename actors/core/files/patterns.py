@@ -6,7 +6,6 @@ number of folders. A pattern that matches a folder covers everything in that fol
 
 from __future__ import annotations
 
-import posixpath
 from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
 from itertools import accumulate, takewhile
@@ -32,11 +31,6 @@ class Patterns:
         """Return whether a search has to look into a folder."""
         names = folder.split("/")
         return any(_positions(own, names) for own in self._names.values())
-
-    def missed_target(self, link: str, target: str) -> str:
-        """Return the path that a relative link names, unless it is covered or outside the top."""
-        path = posixpath.normpath(posixpath.join(posixpath.dirname(link), target))
-        return "" if path.partition("/")[0] in ("", ".", "..") or self.covers(path) else path
 
     def unmatched(self, paths: Sequence[str]) -> tuple[str, ...]:
         """Return the patterns that cover none of these paths."""

@@ -27,7 +27,8 @@ from actors.execution.folder_service.kept import Membership
 from actors.execution.results.run_log import FindOutput, ListOutputs, PruneOutputs
 from actors.files.node_files import NodeFiles
 from actors.files.threads import Worker
-from actors.folders.packing import Packed, Store, pack, walk
+from actors.folders.packing import Packed, Store, pack
+from actors.folders.walking import walk
 from actors.model import keys
 from actors.runtime import Clock
 

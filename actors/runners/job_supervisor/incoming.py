@@ -7,7 +7,7 @@ import tarfile
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any, BinaryIO, Final
 
 from actors.backends.disks.disk import check_room
 from actors.core.files.patterns import Patterns, names_of
@@ -15,6 +15,7 @@ from actors.core.files.work_port import ARCHIVE, PARTIAL
 from actors.core.supervisor.launch import Work
 
 RoomCheck = Callable[[Path, int], None]  # raises OSError if a folder can't take some bytes
+_SCRATCH: Final = "scratch"
 
 
 class CannotStoreError(OSError):
@@ -66,15 +67,35 @@ def incoming_artifacts(work: Work) -> AbstractContextManager[BinaryIO]:
     return incoming(Path(work.directory, ARCHIVE), keeps_reserve=True)
 
 
+def scratch_file(work: Work) -> BinaryIO:
+    """Return a file without a name, which leaves the disk's reserve alone too."""
+    path = Path(work.directory, _SCRATCH)
+    with _on_this_disk():
+        file = io.BufferedRandom(_File(path, check_room))
+        path.unlink()
+    return file
+
+
+def members_from(archive: BinaryIO, offset: int) -> Iterator[tarfile.TarInfo]:
+    """Yield the members from an offset on, and then seek to the end of the last one."""
+    if archive.seek(0, io.SEEK_END) == offset:
+        return
+    archive.seek(end := offset)
+    with tarfile.open(fileobj=archive, mode="r:") as tar:
+        while (member := tar.next()) is not None:
+            tar.members.clear()  # type: ignore[attr-defined]
+            end = tar.offset
+            yield member
+    archive.seek(end)
+
+
 def unmatched_in(archive: BinaryIO, patterns: tuple[str, ...]) -> tuple[str, ...]:
     """Return the patterns that match no file in the artifacts that have come in.
 
     A folder doesn't count, because the job may have been sent an empty one for its artifacts.
     """
-    archive.seek(0)
-    with suppress(tarfile.TarError), tarfile.open(fileobj=archive, mode="r:") as tar:
-        while patterns and (member := tar.next()) is not None:
-            if not member.isdir():
-                patterns = Patterns(patterns).unmatched(["/".join(names_of(member.name))])
-            tar.members.clear()  # type: ignore[attr-defined]
+    members = members_from(archive, 0)
+    while patterns and (member := next(members, None)) is not None:
+        if not member.isdir():
+            patterns = Patterns(patterns).unmatched(["/".join(names_of(member.name))])
     return patterns

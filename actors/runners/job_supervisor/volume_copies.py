@@ -9,10 +9,9 @@ import copy
 import posixpath
 import shutil
 import tarfile
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO
 
 from actors.backends.job_folders.sent_files import Stamp, note_unwritten
 from actors.backends.job_folders.work_files import folder_stamps, listed_in
@@ -25,9 +24,6 @@ from actors.core.files.work_port import ENTRIES, is_replaceable
 from actors.core.supervisor.launch import Work
 from actors.folders.archives import tar_padding, time_in_archive
 from actors.model.job_files import Changes
-from actors.runners.job_supervisor.incoming import incoming
-
-_FOUND: Final = "changes.tar"  # in the attempt's directory, until it has been sorted
 
 
 class VolumeCopies:
@@ -95,13 +91,6 @@ class VolumeCopies:
             note_unwritten(self._directory, unwritten)
         return list(matches)
 
-    @contextmanager
-    def scratch_file(self) -> Iterator[BinaryIO]:
-        """Yield a file for an archive from the container."""
-        with incoming(self._directory / _FOUND, keeps_reserve=True) as found:
-            yield found
-        (self._directory / _FOUND).unlink()
-
     def append(self, volume: Changes, found: BinaryIO, base: str, archive: BinaryIO) -> set[str]:
         """Append the results in `found`, an archive of `base`, under their names at home.
 
@@ -110,8 +99,8 @@ class VolumeCopies:
         appended = set()
         found.seek(0)
         with tarfile.open(fileobj=found, mode="r:") as tar:
-            files = (member for member in tar if not member.isdir())
-            members = {posixpath.normpath(posixpath.join(base, e.name)): e for e in files}
+            last = {posixpath.normpath(posixpath.join(base, each.name)): each for each in tar}
+            members = {path: each for path, each in last.items() if not each.isdir()}
             stamps = {path: (each.size, int(each.mtime)) for path, each in members.items()}
             for path in self.candidates(volume, stamps):
                 if members[path].issym() and members[path].linkname == self._sent_links.get(path):

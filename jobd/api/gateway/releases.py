@@ -9,7 +9,8 @@ from pathlib import Path
 from actors import limits
 from actors.errors import Conflict, InvalidInput, ReadOnly
 from actors.files.node_files import NodeFiles
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from jobd.api.views.node_views import NodeView
 from jobd.release.installed import Release
 from jobd.release.installer.manifest import ARCHIVE_COPY

@@ -24,8 +24,7 @@ from actors.core.files.layout import CONTAINER_WORK
 from actors.core.files.patterns import Patterns, names_of
 from actors.errors import Conflict, InvalidInput, NotFound, ReadOnly
 from actors.folders.archives import pack_tar
-from actors.folders.collecting import dangling_links
-from actors.folders.packing import Packed
+from actors.folders.packing import Packed, dangling_links
 from actors.model.job_files import FileSource
 from actors.model.notice import Notice
 from jobd.cli.base.client import Client

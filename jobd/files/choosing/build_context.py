@@ -21,7 +21,8 @@ from actors import limits
 from actors.core.files.workspace_update import LOCAL_STATE, REPLACED
 from actors.core.text.dockerfile import Dockerfile
 from actors.errors import InvalidInput
-from actors.folders.packing import Found, is_folder, link_of, reading, walk
+from actors.folders.packing import link_of
+from actors.folders.walking import Found, is_folder, reading, walk
 from actors.model.build import DOCKERIGNORE, OUTER_DOCKERFILE, dockerfile_in_set
 from jobd.files.choosing.credential_names import is_likely, is_login_file
 from jobd.files.choosing.dockerignore import DockerIgnore, matches, with_folders

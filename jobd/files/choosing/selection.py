@@ -17,7 +17,7 @@ from actors.core.files.nesting import is_inside
 from actors.core.python.variables import OUTER_PROJECTS, OWN_PACKAGE
 from actors.core.text.sizes import size_text
 from actors.errors import InvalidInput, TooLarge
-from actors.folders.packing import Found, is_folder, walk
+from actors.folders.walking import Found, is_folder, walk
 from actors.model.notice import Notice
 from jobd.files.choosing.ignore import (
     ENVIRONMENT,

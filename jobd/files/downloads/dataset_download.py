@@ -19,8 +19,8 @@ from actors.errors import Conflict, InvalidInput, JobdError
 from actors.folders.dataset_reading import local_members
 from actors.folders.dataset_resuming import keep_sound_files, keep_sound_packs
 from actors.folders.dataset_writing import PackPosition, pieces_from, write_packs
-from actors.folders.packing import is_folder
 from actors.folders.unpacking import unpack, write_error
+from actors.folders.walking import is_folder
 from jobd.files.downloads.download import Piece, ReadChunks, fetch_chunks, fetch_listing, next_chunk
 from jobd.files.transfer import Progress, counting
 

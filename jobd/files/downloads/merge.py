@@ -38,9 +38,9 @@ from actors.core.files.listing import FileEntry
 from actors.core.files.patterns import Patterns
 from actors.errors import Conflict, InvalidInput
 from actors.folders.collecting import matching_files
-from actors.folders.packing import is_folder
 from actors.folders.resuming import Present, Version, has_contents, status_of, version_of
 from actors.folders.unpacking import in_the_way
+from actors.folders.walking import is_folder
 from actors.model.notice import Notice
 from jobd.files.choosing.ignore import private_part
 from jobd.files.downloads.received import Received

@@ -9,7 +9,7 @@ from itertools import islice
 from pathlib import Path
 
 from actors import limits
-from actors.folders.packing import Found, walk
+from actors.folders.walking import Found, walk
 from jobd.files.choosing.ignore import IgnoreRules
 from jobd.files.choosing.selection import Selection, select_folder
 from jobd.files.projects.project import top_of

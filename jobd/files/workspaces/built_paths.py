@@ -12,8 +12,9 @@ from typing import Any
 
 from actors.core.files.nesting import is_inside
 from actors.errors import InvalidInput, TooLarge
-from actors.folders.packing import is_folder, pack, walk
+from actors.folders.packing import pack
 from actors.folders.resuming import status_of
+from actors.folders.walking import is_folder, walk
 from actors.model.build import DOCKERFILE
 from jobd.files.choosing.build_context import BuildChoices, select_context
 from jobd.files.downloads.receipt import contents_of

@@ -7,8 +7,9 @@ from collections.abc import Collection, Mapping
 
 from actors.core.files.listing import FileEntry
 from actors.core.files.workspace_update import LOCAL_STATE, sent_contents
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
 from actors.folders.resuming import Version
+from actors.folders.walking import walk
 from jobd.files.answers import Side
 from jobd.files.digest_cache import DigestFile
 from jobd.files.downloads.receipt import Answer, contents_of, new_id

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from actors.core.files.listing import digest_of
 from actors.core.files.nesting import is_inside
 from actors.folders.known_digests import SETTLED_NS
-from actors.folders.packing import Found, is_folder
 from actors.folders.resuming import status_of
+from actors.folders.walking import Found, is_folder
 from jobd.files.choosing.ignore import GITIGNORE, JOBDIGNORE
 from jobd.files.downloads.sent_sets import remember_again
 from jobd.files.outputs import without_paths

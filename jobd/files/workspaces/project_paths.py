@@ -18,8 +18,9 @@ from msgspec.structs import replace
 
 from actors.core.files.listing import digest_of
 from actors.core.files.nesting import innermost, is_inside
-from actors.folders.packing import Found, is_folder, pack, walk
+from actors.folders.packing import pack
 from actors.folders.resuming import status_of
+from actors.folders.walking import Found, is_folder, walk
 from jobd.files.choosing.ignore import CREDENTIALS, IgnoreRules, is_in_credentials
 from jobd.files.choosing.selection import is_sent_whole, select_folder
 from jobd.files.downloads.receipt import contents_of

@@ -18,8 +18,8 @@ from msgspec.structs import replace
 from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.patterns import Patterns
 from actors.core.supervisor.volume import volumes_of
-from actors.folders.packing import Found
 from actors.folders.resuming import Version
+from actors.folders.walking import Found
 from actors.model.workspace_files import AskedFile
 from jobd.files.answers import Answers
 from jobd.files.change_lists import with_changes

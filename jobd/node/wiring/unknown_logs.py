@@ -24,7 +24,8 @@ from actors.core.store.view import View
 from actors.errors import Corrupt, JobdError, NotFound
 from actors.execution.results.run_log import ListLogs, ReadLog
 from actors.files.node_files import NodeFiles
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from actors.model import keys
 from actors.runtime import LoopHost
 from jobd.node.data.data_directory import NodeDirectory

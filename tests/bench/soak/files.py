@@ -32,7 +32,8 @@ _CLIENTS = 2
 _SHELL = f"{VERIFY} && head -c 9000000 /dev/urandom > new && sha256sum new >> sums"
 _UPLOAD = """
 import sys, pathlib
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from tests.cluster.files import upload
 from tests.support.forking.commands import fork_servers
 from tests.integration.node_process import NodeProcess

@@ -1,5 +1,9 @@
 """Costly work keeps the same files in every place, however it ends."""
 
+import os
+import subprocess
+from pathlib import Path
+
 import pytest
 
 from tests.environments.places.places import TRAIN
@@ -15,6 +19,23 @@ POOLS = ("ray", *PODS)
 MODEL = {"model/weights": b"trained\n"}
 OTHERS = {"checkpoints/last.json": b"3\n", "metrics.csv": b"1\n2\n3\n"}
 STATES = {"success": "succeeded", "crash": "failed", "cancel": "cancelled", "evict": "failed"}
+# As in a cache of Hugging Face, and as trainers mark their best checkpoint.
+LINKS = """mkdir -p model/3 blobs runs/7/deep; echo w >blobs/w; echo 3 >model/3/w
+echo 7 >runs/7/deep/w; ln -s ../../blobs/w runs/7/inner; ln -s runs/7 latest
+ln -s ../blobs/w model/file; ln -s ../runs/7 model/folder; ln -s ../latest/deep/w model/chain
+ln -s "$PWD/blobs/w" model/absolute; ln -s "$PWD/model/3" model/best; ln -s 3/w model/same
+"""
+
+
+def made(folder):
+    folder.mkdir()
+    return folder
+
+
+def readable(top):
+    """Return what a program can read below a folder."""
+    paths = [Path(at, name) for at, _, names in os.walk(top, followlinks=True) for name in names]
+    return {str(each.relative_to(top)): each.exists() and each.read_text() for each in paths}
 
 
 def only_in(place_name, *places):
@@ -118,15 +139,26 @@ def test_a_short_job_returns_an_artifact_from_its_cwd(place_name, place, command
     assert (tmp_path / "out").read_text() == "1\n"
 
 
-def test_an_absolute_link_among_the_artifacts_returns(place_name, place, tmp_path):
-    only_in(place_name, "node", "docker", *POOLS)
-    line = 'mkdir -p out/3; echo w >out/3/w; ln -s "$PWD/out/3" out/latest'
-    flags = [
-        *place.flags(""),
-        *(["--image", f"{place.image('tools')}:test"] if place.image else []),
-    ]
-    Laptop(place.node, tmp_path)("run", *flags, "--get", "out/", "--", "sh", "-c", line, code=0)
-    assert (tmp_path / "out/latest/w").read_text() == "w\n"
+@pytest.mark.parametrize(
+    "flags",
+    [
+        "--get model/",
+        "--get model/ --resumable",
+        "--get model/ --cwd /app",
+        "--get model/ --cwd /app --resumable",
+        "--get /app/model/ --cwd /app",
+    ],
+)
+def test_links_among_the_artifacts_lead_to_their_contents(place_name, place, flags, tmp_path):
+    only_in(place_name, "docker", "pod", *(() if "/app" in flags else ("node", *POOLS)))
+    subprocess.run(["sh", "-ec", LINKS], cwd=(twin := made(tmp_path / "twin")), check=True)
+    name = "app" if "/app" in flags else "tools"
+    image = ["--image", f"{place.image(name)}:test"] if place.image else []
+    words = [*place.flags(""), *image, *flags.split(), "--", "sh", "-ec", LINKS]
+    done = Laptop(place.node, home := made(tmp_path / "home"))("run", *words, code=0)
+    assert readable(home / "model") == readable(twin / "model"), done.both
+    assert (home / "model/same").is_symlink()
+    assert "warning" not in done.err
 
 
 def test_a_container_keeps_no_system_files(place_name, place, tmp_path):

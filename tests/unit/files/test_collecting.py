@@ -15,20 +15,13 @@ from actors import limits
 from actors.backends.job_folders.work_directories import WorkDirectories
 from actors.core.files.patterns import Patterns
 from actors.errors import InvalidInput
-from actors.folders.collecting import artifacts_in
-from actors.folders.packing import walk
+from actors.folders.collecting import artifacts_in, note_seen_at
+from actors.folders.walking import walk
 from actors.runners.job_supervisor.containers.cri import files as cri_files
 from actors.runners.job_supervisor.pools.kubernetes.script import SCRIPT
 from actors.runners.ray_gateway.worker import archives as ray_archives
+from tests.unit.files.collected import ATTEMPT, go_on, pack_folder, write
 from tests.unit.ordinary_user import NOBODY, without_root
-
-ATTEMPT = "attempt/01JD0000000000000000000000/0/1"
-
-
-def write(top, files):
-    for name, data in files.items():
-        (top / name).parent.mkdir(0o755, parents=True, exist_ok=True)
-        (top / name).symlink_to(data) if isinstance(data, Path) else (top / name).write_text(data)
 
 
 def outcome(packed, chunks):
@@ -38,14 +31,6 @@ def outcome(packed, chunks):
         if entry.kind != "directory"
     }
     return kept, sorted(each.path for each in packed.skipped)
-
-
-def go_on():
-    """The check of a collection that nobody cancels."""
-
-
-def pack_folder(top, patterns, store):
-    return WorkDirectories(top).pack_directory(ATTEMPT, str(top), Patterns(patterns), store, go_on)
 
 
 def collect(top, *patterns):
@@ -163,37 +148,13 @@ def test_unreadable_entries_in_a_container_or_on_ray_are_named(top, write_to):
     assert from_archive(top, lambda path: path.write_bytes(archive.getvalue())) == (kept, skipped)
 
 
-def test_a_link_on_ray_gets_the_contents_of_a_file_in_the_directory(top):
-    links = {"out/same": Path("model"), "out/away": Path("../hop")}
-    write(top, {"private": "secret"})
-    write(top / "job", links | {"out/model": Path("../1"), "1": "w", "hop": Path("../private")})
-    archive_of_ray(top / "job", archive := io.BytesIO())
-    collected = from_archive(top, lambda path: path.write_bytes(archive.getvalue()))
-    assert collected == (links | {"out/model": "w"}, ["out/away"])
-
-
-def test_an_absolute_link_into_the_directory_of_a_job_on_ray_is_kept(top):
-    job = top / "job"
-    links = {"out/best": job / "out/3/w", "out/latest": job / "out/3", "out/blob": job / "1"}
-    write(job, links | {"out/3/w": "w", "1": "1", "out/away": top / "job-2/w"})
-    archive_of_ray(job, archive := io.BytesIO())
-    collected = from_archive(top, lambda path: path.write_bytes(archive.getvalue()))
-    kept = {"out/best": Path("3/w"), "out/latest": Path("3"), "out/3/w": "w", "out/blob": "1"}
-    assert collected == (kept, ["out/away"])
-
-
-def test_an_absolute_link_into_the_folder_of_a_container_is_kept(top):
-    links = {"out/best": Path("/jobd/work/w"), "out/away": Path("/jobd/work/../output")}
-    write(top / "job", links | {"w": "w", "other": Path("/jobd/workers/w")})
-
-    def pack_all(path):
-        with tarfile.open(path, "w") as archive:
-            archive.add(top / "job", ".")
-
-    assert from_archive(top, pack_all) == (
-        {"out/best": Path("../w"), "w": "w"},
-        ["other", "out/away"],
-    )
+def test_an_absolute_link_has_the_path_that_a_container_saw(top):
+    job = top / "files"
+    links = {"out/a": Path("/jobd/work/hop"), "hop": Path("/app/w"), "out/b": Path("/other/w")}
+    write(job, links | {"w": "w"})
+    assert collect(job, "out") == ({}, ["out/a", "out/b"])
+    note_seen_at(job, "/app")
+    assert collect(job, "out") == ({"out/a": "w"}, ["out/b"])
 
 
 @pytest.mark.slow

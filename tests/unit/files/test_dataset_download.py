@@ -11,7 +11,8 @@ import pytest
 from actors import limits
 from actors.core.files.bundle import bundle, unbundle
 from actors.errors import ActorUnavailable, Conflict, JobdError
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from jobd.files.dataset_push import push
 from jobd.files.downloads.dataset_download import download_dataset
 from tests.support.tables import table

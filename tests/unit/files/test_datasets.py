@@ -19,7 +19,8 @@ from actors.errors import Busy, Conflict, Corrupt, InvalidInput, NodeUnreachable
 from actors.execution.inputs.trees import Trees
 from actors.files.pushes import UnfinishedPushes
 from actors.folders.dataset_reading import LocalPack
-from actors.folders.packing import FileChanged, pack, walk
+from actors.folders.packing import FileChanged, pack
+from actors.folders.walking import walk
 from actors.model import keys
 from actors.model.codec import decode, encode
 from actors.model.job_files import ArtifactRecord, FileSource

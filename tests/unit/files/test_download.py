@@ -12,7 +12,8 @@ from actors import limits
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import digest_of
 from actors.errors import Conflict, Corrupt, InvalidInput, ReadOnly
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from jobd.files.downloads.download import Download, fetch_chunks, write_replanning
 from tests.support.tables import table
 from tests.unit.files.local_files import fail_links

@@ -13,8 +13,9 @@ import pytest
 from actors.core.files.listing import FileEntry, digest_of, select
 from actors.errors import Conflict, Corrupt, InvalidInput, TooLarge
 from actors.folders.archives import pack_tar, tar_pieces, tar_size
-from actors.folders.packing import FileChanged, pack, walk
+from actors.folders.packing import FileChanged, pack
 from actors.folders.unpacking import check_windows_names, unpack, unpack_new
+from actors.folders.walking import walk
 
 LARGE = random.Random(0).randbytes(2_500_000)
 

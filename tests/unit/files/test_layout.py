@@ -101,19 +101,6 @@ def test_where_a_link_leads(paths, start, end):
     assert Links(tree(paths)).resolve(start) == end
 
 
-@table(
-    {
-        "another folder": ("../blobs/w", "blobs/w"),
-        "an artifact": ("w", ""),
-        "the top": ("..", ""),
-        "above the top": ("../../w", ""),
-        "an absolute path": ("/w", ""),
-    }
-)
-def test_which_target_of_a_link_the_artifacts_miss(target, missed):
-    assert Patterns(["model"]).missed_target("model/link", target) == missed
-
-
 def test_a_pattern_reaches_no_folder_that_it_does_not_name():
     assert not Patterns(["out/**"]).covers("other") and Patterns(["out/**/w"]).covers("out/w")
     assert Patterns(["a/b/*.pt", "/tmp/c", "../d"]).fixed_paths() == ["a", "a/b"]

@@ -16,8 +16,9 @@ from actors.core.files.bundle import bundle
 from actors.core.files.patterns import Patterns
 from actors.errors import Conflict
 from actors.folders.collecting import artifacts_in
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
 from actors.folders.unpacking import unpack
+from actors.folders.walking import walk
 from jobd.files.downloads.download import Download, write_replanning
 from jobd.files.downloads.merge import Before, FilesDiffer
 from jobd.files.downloads.received import Received

@@ -15,7 +15,8 @@ from actors.core.files.kept import Selection, job_folder
 from actors.core.files.saved_state import MANIFEST, EarlierCopy, Recipient
 from actors.core.files.settling import Cut
 from actors.errors import ReadOnly
-from actors.folders.packing import FileChanged, walk
+from actors.folders.packing import FileChanged
+from actors.folders.walking import walk
 from actors.model.ids import make_id
 from tests.support.small_disk import shrink_disk
 

@@ -36,8 +36,9 @@ from actors.files.keeper import RunFileTask
 from actors.files.messages import ChunkData
 from actors.files.spare_sets import SpareSets
 from actors.folders.archives import tar_pieces, tar_size
-from actors.folders.packing import Packed, pack, walk
+from actors.folders.packing import Packed, pack
 from actors.folders.unpacking import unpack
+from actors.folders.walking import walk
 from actors.model import keys
 from tests.support.waiting import eventually
 from tests.unit.files.nodes import MIB, cluster, damage, on_loop, pass_time, upkeep

@@ -12,7 +12,8 @@ import pytest
 from actors import limits
 from actors.errors import InvalidInput, TooLarge
 from actors.folders.archives import pack_tar
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from actors.runners.job_supervisor.containers.docker import files
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError
 from actors.runners.job_supervisor.pools.kubernetes import transfers

@@ -16,8 +16,9 @@ import pytest
 
 from actors.core.files.bundle import bundle
 from actors.errors import Conflict
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
 from actors.folders.resuming import version_of
+from actors.folders.walking import walk
 from actors.model.workspace_files import HeldFile
 from jobd.files.cache_files import cache_of
 from jobd.files.downloads.download import Download, write_replanning

@@ -18,7 +18,8 @@ from actors.core.python.variables import GUARDED_FILES
 from actors.core.store.txn import Txn
 from actors.execution.inputs import file_errors
 from actors.folders.archives import TAR_END, tar_header
-from actors.folders.packing import Packed, pack, walk
+from actors.folders.packing import Packed, pack
+from actors.folders.walking import walk
 from actors.model import keys
 from actors.model.codec import encode
 from actors.model.job_files import Artifacts, Changes, FileSource

@@ -41,7 +41,8 @@ from actors.core.files.workspace_update import (
     read_changes,
 )
 from actors.errors import Conflict
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from actors.model.ids import id_time_ms
 from actors.model.job_files import FileSource
 from actors.model.spec import JobSpec

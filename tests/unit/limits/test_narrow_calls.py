@@ -15,7 +15,8 @@ from actors import limits
 from actors.core.files.bundle import bundle
 from actors.core.files.listing import digest_of
 from actors.core.files.times import encode_times
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from jobd.client import Client
 from tests.integration.node_process import Refused, until
 from tests.unit.access.narrow import Shop

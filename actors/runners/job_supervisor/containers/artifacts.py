@@ -1,17 +1,13 @@
 """Copy the `artifacts` of an exited container into a tar archive, which the node then reads.
 
 A resumable job's folder is on the node, so its archive has only the files from other places.
-
-With Docker and Podman, a link whose target isn't an artifact is replaced by the target's contents
-only if it is relative and leads directly to a file. Any other such link gets a warning.
 """
 
 from __future__ import annotations
 
 import glob
 import posixpath
-import tarfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import filterfalse
 from pathlib import Path
@@ -25,7 +21,7 @@ from actors.core.supervisor.launch import Work
 from actors.core.text.artifact_paths import as_collected, base_of, relative_only
 from actors.folders.archives import TAR_END
 from actors.folders.collecting import matching_files
-from actors.folders.packing import is_folder
+from actors.folders.walking import is_folder
 from actors.model.job_files import Changes
 from actors.runners.job_supervisor.containers.engine import (
     COPY_ERRORS,
@@ -41,7 +37,7 @@ from actors.runners.job_supervisor.containers.places import (
     sent_stamps,
 )
 from actors.runners.job_supervisor.containers.work import WORK, is_within, moved_to, normal_path
-from actors.runners.job_supervisor.incoming import incoming_artifacts
+from actors.runners.job_supervisor.incoming import incoming_artifacts, members_from, scratch_file
 from actors.runners.job_supervisor.volume_copies import VolumeCopies
 
 
@@ -102,7 +98,7 @@ class ContainerFiles:
         for copy in volumes.copies:
             search = self._search_for(copy)
             # Only the whole list of the written files tells which of them are caches.
-            with volumes.scratch_file() as found:
+            with scratch_file(self._work) as found:
                 self._handle.copy_artifacts(search, found)
                 self.collected |= volumes.append(copy, found, search.base, archive)
 
@@ -177,7 +173,7 @@ class ContainerFiles:
                 search = search._replace(written=self._written(skip), takes_unwritten=True)
         self._unwritten |= self._handle.copy_artifacts(search, archive)
         unwritten = {pattern: Patterns([as_collected(pattern)]) for pattern in patterns}
-        for member in _files_from(archive, offset):
+        for member in (each for each in members_from(archive, offset) if not each.isdir()):
             matched = [pattern for pattern, own in unwritten.items() if own.covers(member.name)]
             self.collected.add(path := posixpath.join(base, member.name))
             if self._sent.get(path) != (member.size, int(member.mtime)):
@@ -202,16 +198,3 @@ class ContainerFiles:
             for found in matching_files(top, Patterns([pattern]), [])
             if not is_from_container(found.path)
         )
-
-
-def _files_from(archive: BinaryIO, offset: int) -> Iterator[tarfile.TarInfo]:
-    """Yield the files and links from an offset on, and then seek to the end of the last member."""
-    archive.seek(offset)
-    with tarfile.open(fileobj=archive, mode="r:") as tar:
-        end = offset
-        while (member := tar.next()) is not None:
-            tar.members.clear()  # type: ignore[attr-defined]
-            end = tar.offset
-            if not member.isdir():
-                yield member
-    archive.seek(end)

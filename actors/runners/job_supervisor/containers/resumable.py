@@ -18,6 +18,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import FROM_IMAGE
 from actors.core.supervisor.launch import Launch, Volume
 from actors.errors import Conflict
+from actors.folders.collecting import note_seen_at
 from actors.model.notice import Notice
 from actors.runners.job_supervisor.containers.engine import Handle, Image
 from actors.runners.job_supervisor.containers.image_files import ImageUpdate
@@ -79,6 +80,7 @@ class JobFolder:
         if directory := self._replaced_directory(start):
             self._refuse_files_in(directory)
             self._update(directory, start)
+            note_seen_at(self._top, directory)
             mounts = [Volume(str(self._top), directory, is_own=True), *self._volumes_in(directory)]
         if self._sent.start != start.directory:
             self._record(replace(self._sent, start=start.directory))

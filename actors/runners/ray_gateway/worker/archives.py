@@ -8,14 +8,14 @@ from __future__ import annotations
 import asyncio
 import io
 import os
-import posixpath
 import tarfile
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from actors.core.files.patterns import Patterns
-from actors.folders.state_archive import CHECKPOINT, WORK, local_target, path_inside
+from actors.folders.collecting import add_artifacts
+from actors.folders.state_archive import CHECKPOINT, WORK, local_target
 from actors.runners.ray_gateway.wire import PIECE_BYTES, Channel
 
 T = TypeVar("T")
@@ -86,48 +86,11 @@ def extract(
 
 
 async def send_matches(channel: Channel, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
-    """Send the matches in each folder, and return the files' paths. Raises OSError, TarError."""
+    """Send the artifacts in each folder. Returns and raises as `add_artifacts` does."""
     return await asyncio.to_thread(_pack, _Stream(channel), wanted)
 
 
 def _pack(stream: _Stream, wanted: Mapping[Path, Sequence[str]]) -> list[str]:
     with tarfile.open(fileobj=stream, mode="w|", bufsize=PIECE_BYTES) as archive:
-        for top, patterns in wanted.items():
-            _add_matches(archive, top, Patterns(patterns))
-        return [member.name for member in archive.getmembers() if not member.isdir()]
-
-
-def _add_matches(archive: tarfile.TarFile, top: Path, patterns: Patterns) -> None:
-    paths = _inside(top, "")
-    while paths:
-        path = paths.pop()
-        try:
-            if patterns.covers(path):
-                _add(archive, top, path, patterns)
-            if patterns.may_cover_inside(path):
-                paths += _inside(top, path)
-        except PermissionError:
-            member = tarfile.TarInfo(path)
-            member.type = tarfile.FIFOTYPE  # the node skips a pipe, and reports its name
-            archive.addfile(member)
-
-
-def _inside(top: Path, path: str) -> list[str]:
-    """Return a folder's entries, the first one last. The job may have removed its own directory."""
-    is_folder = os.path.isdir(top / path) and not os.path.islink(top / path)  # noqa: PTH112, PTH114
-    entries = (top / path).iterdir() if is_folder else ()
-    return sorted((posixpath.join(path, entry.name) for entry in entries), reverse=True)
-
-
-def _add(archive: tarfile.TarFile, top: Path, path: str, patterns: Patterns) -> None:
-    """Add an artifact. A link to a file that isn't an artifact itself is replaced by that file."""
-    place = top / path
-    if place.is_symlink():
-        link, target = archive.gettarinfo(place, path), Path(os.path.realpath(place))
-        if inside := path_inside(link.linkname, {f"/{WORK}": top}):
-            link.linkname = posixpath.relpath(inside, posixpath.dirname(f"/{WORK}/{path}"))
-        is_own_file = target.is_relative_to(top.resolve()) and os.path.isfile(target)  # noqa: PTH113
-        if not (is_own_file and patterns.missed_target(path, link.linkname)):
-            return archive.addfile(link)
-        place = target
-    return archive.add(place, path, recursive=False)
+        found = [add_artifacts(archive, top, Patterns(own)) for top, own in wanted.items()]
+    return [path for paths in found for path in paths]

@@ -19,6 +19,7 @@ from actors.backends.job_folders.other_files import LastCopy, OtherFiles
 from actors.backends.job_folders.regular_copies import copy_regularly
 from actors.core.files.patterns import Patterns
 from actors.core.python.variables import ARGUMENT_FILES, ARGUMENTS, RESULT_FILES, RESULTS
+from actors.errors import InvalidInput
 from actors.folders.removing import remove_tree
 from actors.folders.state_archive import CHECKPOINT, WORK
 from actors.runners.ray_gateway.wire import Channel, Launch, Message, archives_of
@@ -138,7 +139,7 @@ class Home:
                 wanted[self.path] = [RESULT_FILES]
             if wanted:
                 self._sent = await send_matches(self._channel, wanted)
-        except (OSError, tarfile.TarError, RecursionError) as error:
+        except (OSError, tarfile.TarError, InvalidInput) as error:
             return f"its artifacts can't be read on the Ray worker: {error}"
         return ""
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from actors.core.files.nesting import is_inside
 from actors.core.files.patterns import Patterns, names_of
 from actors.errors import JobdError
-from actors.folders.packing import is_folder
+from actors.folders.walking import is_folder
 from actors.model.build import DOCKERFILE, DOCKERIGNORE
 from jobd.cli.base.client import Client
 from jobd.cli.base.ending import Advice, shown_id

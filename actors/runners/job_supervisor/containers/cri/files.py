@@ -29,8 +29,7 @@ from actors.core.files.work_port import MOUNTED
 from actors.core.supervisor.launch import Launch, Work
 from actors.errors import JobdError
 from actors.folders.archives import time_in_archive
-from actors.folders.collecting import artifacts_in, stand_in
-from actors.folders.packing import Skipped
+from actors.folders.collecting import add_artifacts
 from actors.limits import CRI_FILE_MOUNTS
 from actors.runners.job_supervisor.containers.cri.directories import share
 from actors.runners.job_supervisor.containers.engine import CopyError
@@ -156,17 +155,8 @@ def write_artifacts(
     is_wanted: Callable[[str, Stamp], bool] = lambda _path, _stamp: True,
 ) -> None:
     """Write the wanted matches to a tar archive. Raises CopyError, OSError."""
-    skipped: list[Skipped] = []
     try:
-        artifacts = artifacts_in(top, patterns, skipped)
+        with tarfile.open(fileobj=file, mode="w") as archive:
+            add_artifacts(archive, top, patterns, lambda e: is_wanted(e.path, stamp_of(e.stat)))
     except JobdError as error:
         raise CopyError(error.message) from None
-    with tarfile.open(fileobj=file, mode="w") as archive:
-        for found in (each for each in artifacts if is_wanted(each.path, stamp_of(each.stat))):
-            try:
-                archive.add(found.source, found.path, recursive=False)
-            except PermissionError:
-                archive.addfile(stand_in(found.path))
-            archive.members.clear()  # type: ignore[attr-defined]
-        for each in skipped:
-            archive.addfile(stand_in(each.path))

@@ -20,9 +20,9 @@ from requests.exceptions import HTTPError
 from actors.backends.engines.owners import SPARE_NAME, Changes
 from actors.core.files.patterns import names_of
 from actors.core.supervisor.launch import Launch
-from actors.folders.archives import TAR_END, tar_padding
-from actors.folders.packing import is_folder
-from actors.folders.tar_reader import Readable, TarReader
+from actors.folders.archives import TAR_END
+from actors.folders.tar_reader import TarReader
+from actors.folders.walking import is_folder
 from actors.runners.job_supervisor.containers.engine import CopyError
 from actors.runners.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.runners.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
@@ -127,15 +127,6 @@ def real_path(client: APIClient, container: str, path: str) -> str:
         names = names_of(posixpath.join(real, found["linkTarget"])) + names
         real = "/"
     return real
-
-
-def member_pieces(member: tarfile.TarInfo, data: Readable) -> Iterator[bytes]:
-    """Yield a member of a tar archive. No piece is empty."""
-    yield member.tobuf(tarfile.PAX_FORMAT)
-    while piece := data.read(PIECE_BYTES):
-        yield piece
-    if padding := tar_padding(member.size):
-        yield padding
 
 
 def open_folder(path: str, modified_ns: int) -> bytes:

@@ -24,14 +24,13 @@ from actors.backends.engines.owners import Changes
 from actors.backends.job_folders.sent_files import FOLDER, Stamp
 from actors.core.files.patterns import names_of
 from actors.core.files.work_port import Check
-from actors.folders.archives import TAR_END
+from actors.folders.archives import TAR_END, member_pieces
 from actors.runners.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
     PIECE_BYTES,
     Pieces,
     access_archive,
     archive_at,
-    member_pieces,
     open_folder,
     stat_of,
 )

@@ -29,7 +29,7 @@ from actors.backends.disks.disk import check_room, sync_path
 from actors.backends.engines.owners import Changes
 from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.errors import NotFound, Unavailable
-from actors.folders.archives import TAR_END
+from actors.folders.archives import TAR_END, member_pieces
 from actors.folders.tar_reader import Readable, TarReader
 from actors.runners.job_supervisor.complaints import complain
 from actors.runners.job_supervisor.containers.docker.contents import DockerContents
@@ -39,7 +39,6 @@ from actors.runners.job_supervisor.containers.docker.files import (
     Pieces,
     access_archive,
     archive_at,
-    member_pieces,
     open_folder,
 )
 from actors.runners.job_supervisor.containers.docker.names import (

@@ -21,7 +21,7 @@ from requests.exceptions import HTTPError
 from actors.backends.job_folders.sent_files import Stamp
 from actors.core.files.nesting import folders_of
 from actors.core.files.patterns import names_of
-from actors.folders.archives import TAR_END
+from actors.folders.archives import TAR_END, member_pieces
 from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES
 from actors.runners.job_supervisor.containers.docker.files import (
@@ -30,7 +30,6 @@ from actors.runners.job_supervisor.containers.docker.files import (
     Pieces,
     archive_at,
     link_target,
-    member_pieces,
     open_folder,
     real_path,
     stat_of,
@@ -38,6 +37,7 @@ from actors.runners.job_supervisor.containers.docker.files import (
 from actors.runners.job_supervisor.containers.engine import Search, Written
 from actors.runners.job_supervisor.containers.images import time_ms
 from actors.runners.job_supervisor.containers.work import WORK, is_within, normal_path
+from actors.runners.job_supervisor.link_contents import LinkContents
 
 _DELETED: Final = 2  # a kind of change
 _FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
@@ -74,7 +74,7 @@ class Matches:
         # A link may give a secret a second path.
         real_hidden = [real_path(client, container, path) for path in search.hidden]
         self._hidden = {*search.hidden, *real_hidden}
-        self._links: dict[str, str] = {}  # whose targets are no matches
+        self._has_links = False
         self._folders: set[str] = set()  # whose headers have been sent
         self._changed: set[str] = set()
         self._mounts: set[str] = set()
@@ -90,7 +90,7 @@ class Matches:
             self.roots = self._written_roots(self._only)
 
     def write(self, file: BinaryIO) -> dict[str, Stamp]:
-        """Append the archive to a file, and return its files that the job hasn't written."""
+        """Append the archive with its links' contents, and return the unwritten files in it."""
         offset = file.tell()
         try:
             with closing(self.pieces()) as pieces:
@@ -100,6 +100,8 @@ class Matches:
             self.roots = [""]
             with closing(self.pieces()) as pieces:
                 file.writelines(pieces)
+        if self._has_links:
+            self._add_link_contents(file, offset)
         return self._unwritten
 
     def pieces(self) -> Generator[bytes, None, None]:
@@ -107,8 +109,6 @@ class Matches:
         for root in self.roots:
             if self._has_folders_of(root):
                 yield from self._matches_at(root)
-        if self._links:
-            yield from self._link_targets()
         yield TAR_END
 
     def files(self) -> Generator[tuple[str, int], None, None]:
@@ -207,9 +207,7 @@ class Matches:
                     continue
                 self._note_if_unwritten(member)
                 yield from self._placed(member, source)
-                target = patterns.missed_target(path, member.linkname) if member.issym() else ""
-                if target and len(self._links) < FILE_SET_ENTRIES:  # the node refuses more
-                    self._links[path] = target
+                self._has_links |= member.issym()
         for path in without_data:  # the engine sends one archive of a container at a time
             yield from self._matches_at(path)
 
@@ -225,22 +223,19 @@ class Matches:
                 yield open_folder(folder, self._started_s * 10**9)
         yield from member_pieces(member, source)
 
-    def _link_targets(self) -> Iterator[bytes]:
-        """Yield the files behind links under the links' names, for which the last member counts."""
-        names: dict[str, list[str]] = {}
-        for link, target in self._links.items():
-            names.setdefault(target, []).append(link)
-        root = "" if self.roots == [""] else posixpath.commonpath(list(names))
-        while not self._has_folders_of(root):
-            root = posixpath.dirname(root)
-        with self._members(root) as members:
-            for member, source in members:
-                if member.isreg() and member.name in names:
-                    member.name, *others = names[member.name]
-                    yield from member_pieces(member, source)
-                    for other in map(tarfile.TarInfo, others):
-                        other.type, other.linkname = tarfile.LNKTYPE, member.name
-                        yield from member_pieces(other, source)
+    def _add_link_contents(self, file: BinaryIO, offset: int) -> None:
+        links = LinkContents(file, offset, self._base, self._search.patterns)
+        while links.roots:
+            root = "" if self.roots == [""] else posixpath.commonpath(list(links.roots))
+            while root and not self._is_real(root):
+                root = posixpath.dirname(root)
+            with self._members(root) as members:
+                links.append(members)
+        file.write(TAR_END)
+
+    def _is_real(self, root: str) -> bool:
+        path = self._absolute(root)
+        return self._has_folders_of(root) and not link_target(self._client, self._container, path)
 
     def _has_folders_of(self, root: str) -> bool:
         names = root.split("/")

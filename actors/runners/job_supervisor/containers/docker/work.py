@@ -27,7 +27,8 @@ from actors.core.files.listing import FileEntry, Read
 from actors.core.supervisor.launch import Launch, Work
 from actors.errors import JobdError
 from actors.folders.archives import TAR_END, tar_header, tar_pieces
-from actors.folders.packing import pack, walk
+from actors.folders.packing import pack
+from actors.folders.walking import walk
 from actors.limits import FILE_SILENT_S
 from actors.runners.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,

@@ -32,6 +32,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+from tarfile import TarError
 from typing import Final, NamedTuple
 
 from actors import limits
@@ -475,7 +476,7 @@ class PodAttempt:
             if not pod.container(SIDECAR).state.running:
                 raise CopyError("its sidecar was killed")
             return await self._transfers(pod).fetch_artifacts(self._launch), ""
-        except (CopyError, OSError) as error:
+        except (CopyError, OSError, TarError) as error:
             return Collected(), _uncopied("artifacts", error)
 
     def _pause_after(self, pod: Pod, problem: str) -> float:

@@ -20,6 +20,7 @@ from actors.core.files.settling import Cut, Stamps
 from actors.core.files.work_port import ENTRIES
 from actors.core.text.named_paths import named_paths
 from actors.folders.archives import TAR_END
+from actors.folders.collecting import note_seen_at
 from actors.folders.state_archive import CHECKPOINT, StateFile, cut_member
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.runners.job_supervisor.pools.errors import PoolError, RejectedError
@@ -34,13 +35,9 @@ from actors.runners.job_supervisor.pools.kubernetes.transfers import Collected, 
 from actors.runners.job_supervisor.pools.port import End, Handover, left_behind
 
 _HOME: Final = "/jobd/home"
-_CLOSED: Final = (
-    f"the job's folder lacks any files outside {WORK}, because its sidecar may not read its "
-    "container; start it with `sh -c 'exec PROGRAM'`"
-)
-_UNSEEN: Final = (
-    f"the job ended before its sidecar could reach any files outside {WORK}; a job that starts "
-    "with `sh -c` waits for its sidecar"
+_UNREACHED: Final = (
+    f"the job's folder lacks any files outside {WORK}, because its sidecar hasn't reached its "
+    "container; start it with `sh -c 'exec PROGRAM'`, which waits for the sidecar"
 )
 
 
@@ -121,6 +118,8 @@ class PodState(_Copy):
     def __init__(self, transfers: Transfers, handover: Handover) -> None:
         super().__init__(transfers, handover, HeldState(handover))
         self._error: object = "its Pod ended too soon"
+        if (directory := directory_of(handover.launch)).is_second_mount:
+            note_seen_at(Path(handover.launch.folder), directory.start)
         if (pool := handover.launch.pool) is not None and pool.copy_every_ms:
             copies = copy_regularly(self, pool.copy_every_ms / 1000, at_once=pool.is_adopted)
             self._copying = asyncio.create_task(copies)
@@ -175,10 +174,9 @@ class PodFiles(_Copy):
         with self._as_os_error():
             written = await self._transfers.written(has_ended=self._has_ended)
         launch = self._handover.launch
-        if written.start == "":
-            self._warn(_CLOSED)
-        elif self._has_ended and not written.start and directory_of(launch).has_artifacts_outside:
-            self._warn(_UNSEEN)
+        is_missed = written.start is None and directory_of(launch).has_artifacts_outside
+        if self._has_ended and (is_missed or written.start == ""):
+            self._warn(_UNREACHED)
         own = {_HOME, launch.cwd or WORK, written.start or WORK, *self._sent}
         secrets = secret_targets(launch)
 

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import glob
 import os
 import posixpath
 import re
 import tarfile
-from collections.abc import Awaitable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import chain
+from itertools import chain, repeat
 from pathlib import Path, PurePosixPath
 from typing import BinaryIO, Final, NamedTuple
 
@@ -30,7 +31,8 @@ from actors.folders.state_archive import StateFile, state_pieces
 from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES, OUTPUT_BYTES
 from actors.model.job_files import Changes
-from actors.runners.job_supervisor.incoming import incoming_artifacts, unmatched_in
+from actors.runners.job_supervisor.incoming import incoming_artifacts, scratch_file, unmatched_in
+from actors.runners.job_supervisor.link_contents import LinkContents
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.runners.job_supervisor.pools.errors import RejectedError
 from actors.runners.job_supervisor.pools.kubernetes.directory import WORK
@@ -69,6 +71,13 @@ class Collected(NamedTuple):
 
     paths: Collection[str] = ()
     has_unmatched: bool = False
+
+
+class _Search(NamedTuple):
+    base: str  # a folder, as the job sees it
+    top: str  # the same folder, as the script sees it
+    patterns: Sequence[str]
+    listing: Callable[[], Iterable[str]]  # of all that a link may lead to there
 
 
 class Transfers:
@@ -131,23 +140,24 @@ class Transfers:
         return cause.strip()
 
     async def fetch_artifacts(self, launch: Launch) -> Collected:
-        """Copy the artifacts. Raises CopyError, OSError."""
+        """Copy the artifacts. Raises CopyError, OSError, TarError."""
         work = launch.work
         assert work is not None, "a job with artifacts has a directory"
         volumes = await asyncio.to_thread(VolumeCopies, work, launch.folder, secret_targets(launch))
         in_copies: dict[str, tuple[int, int]] = {}
-        with incoming_artifacts(work) as archive:
+        with incoming_artifacts(work) as archive, scratch_file(work) as listing:
+            append = partial(self._append_matches, work, archive)
             for copy in volumes.copies:
-                in_copies |= await self._fetch_changes(volumes, copy, archive)
-            relative = relative_only(work.artifacts)
-            listed = await repeated(partial(self._list, volumes, Patterns(relative), launch))
-            await self._append(listed, archive, WORK)
+                in_copies |= await self._fetch_changes(work, volumes, copy, archive)
+            relative, start = relative_only(work.artifacts), launch.cwd or WORK
+            await repeated(partial(self._list, listing, launch))
+            listed = await asyncio.to_thread(outermost_matches, listing, Patterns(relative))
+            await append(listed, _Search(WORK, WORK, relative, partial(_names_in, listing)))
             paths = [*in_copies, *(f"{WORK}/{path}" for path in listed)]
             unmatched = await asyncio.to_thread(unmatched_in, archive, relative)
             # A result in a relative volume may be up to date, as `make` leaves it.
-            start = launch.cwd or WORK
             found = await asyncio.to_thread(volumes.take_matches, unmatched, start, in_copies)
-            await self._append(found, archive, start)
+            await append(found, _Search(start, start, unmatched, partial(_below, start, in_copies)))
             wanted = [
                 *Patterns(unmatched).unmatched(found),
                 *filter(posixpath.isabs, work.artifacts),
@@ -160,21 +170,39 @@ class Transfers:
                 base = base_of(pattern) or (start if start != WORK else written.start or WORK)
                 found = volumes.take_matches([as_collected(pattern)], base, written.stamps)
                 top = base if is_inside([WORK], base) else CONTAINER + base
-                await self._append(found, archive, top)
+                own = [as_collected(each) for each in wanted if base_of(each) == base_of(pattern)]
+                await append(found, _Search(base, top, own, partial(_below, base, written.stamps)))
                 paths += [posixpath.join(base, name) for name in found]
                 has_unmatched |= not found
             archive.write(TAR_END)
         return Collected(paths, has_unmatched)
 
+    async def _append_matches(
+        self, work: Work, archive: BinaryIO, names: Sequence[str], search: _Search
+    ) -> None:
+        """Add the matches of a search, and the contents of the links among them."""
+        start, patterns = archive.seek(0, os.SEEK_END), Patterns(search.patterns)
+        await self._append(names, archive, search.top)
+        links = await asyncio.to_thread(LinkContents, archive, start, search.base, patterns)
+        while links.roots:
+            with scratch_file(work) as found:
+                targets = await asyncio.to_thread(links.among, search.listing())
+                await self._append(targets, found, search.top)
+                found.write(TAR_END)
+                found.seek(0)
+                reader = TarReader(found)
+                await asyncio.to_thread(links.append, zip(reader, repeat(reader)))
+
     async def _fetch_changes(
-        self, volumes: VolumeCopies, copy: Changes, archive: BinaryIO
+        self, work: Work, volumes: VolumeCopies, copy: Changes, archive: BinaryIO
     ) -> dict[str, tuple[int, int]]:
         """Append the changes to a copy, and return the sizes and times of all of its files."""
         lines = await repeated(partial(self._lines, "look_at_copy", [f".{copy.path}"]))
         stamps = _stamps_in(lines)
         paths = await asyncio.to_thread(volumes.candidates, copy, stamps)
-        with volumes.scratch_file() as found:
-            await self._append([path[1:] for path in paths], found, "/")
+        with scratch_file(work) as found:
+            search = _Search("/", "/", [glob.escape(copy.path)], list)
+            await self._append_matches(work, found, [path[1:] for path in paths], search)
             found.write(TAR_END)
             await asyncio.to_thread(volumes.append, copy, found, "/", archive)
         return stamps
@@ -239,10 +267,9 @@ class Transfers:
         archive.write(TAR_END)
         return _UNREADABLE.findall(errors)
 
-    async def _list(self, volumes: VolumeCopies, patterns: Patterns, launch: Launch) -> list[str]:
-        with volumes.scratch_file() as listing:
-            await self._run(("list", *mount_points(launch)), take=listing.write, is_long=True)
-            return await asyncio.to_thread(outermost_matches, listing, patterns)
+    async def _list(self, listing: BinaryIO, launch: Launch) -> None:
+        listing.truncate(listing.seek(0))
+        await self._run(("list", *mount_points(launch)), take=listing.write, is_long=True)
 
     async def _pack(self, names: bytes, top: str, archive: BinaryIO, start: int) -> list[str]:
         archive.truncate(archive.seek(start))
@@ -254,16 +281,26 @@ class Transfers:
         return _UNREADABLE.findall(errors)
 
 
-def outermost_matches(listing: BinaryIO, patterns: Patterns) -> list[str]:
-    """Pick paths from the output of `find -print0`. It may be slow, and raises CopyError."""
-    paths: list[str] = []
+def _names_in(listing: BinaryIO) -> Iterator[str]:
+    """Read the output of `find -print0`."""
     rest = b""
     listing.seek(0)
     while data := listing.read(_COMMAND_BYTES):
         *names, rest = (rest + data).split(b"\0")
-        for path in (os.fsdecode(name).removeprefix("./") for name in names):
-            if not (paths and path.startswith(f"{paths[-1]}/")) and patterns.covers(path):
-                paths.append(path)
+        yield from (os.fsdecode(name).removeprefix("./") for name in names)
+
+
+def _below(folder: str, paths: Iterable[str]) -> Iterator[str]:
+    prefix = posixpath.join(posixpath.normpath(folder), "")
+    return (path.removeprefix(prefix) for path in paths if path.startswith(prefix))
+
+
+def outermost_matches(listing: BinaryIO, patterns: Patterns) -> list[str]:
+    """Pick paths from the listing of a folder. It may be slow, and raises CopyError."""
+    paths: list[str] = []
+    for path in _names_in(listing):
+        if not (paths and path.startswith(f"{paths[-1]}/")) and patterns.covers(path):
+            paths.append(path)
         if len(paths) > FILE_SET_ENTRIES:
             raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
     return paths
