@@ -11,6 +11,9 @@ from actors.core.supervisor.launch import FolderTerms, Work
 from actors.runners.job_supervisor.pools.kubernetes.script import TOP
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from tests.environments.kubernetes.holder import launch_of
+from tests.environments.pools.pool_node import POOL, pool_node
+from tests.integration.job_files.conftest import artifacts, kept_files
+from tests.support.jobctl import Laptop
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -19,6 +22,8 @@ AS_ANOTHER_USER = (
     "echo app:x:1000:1000::/: >>/etc/passwd; mkdir -m 777 /data; "
     'exec start-stop-daemon -S -c app -n none -a /bin/env -- "$@"'
 )
+WITHOUT_SETUID = {"name": "jobd", "securityContext": {"capabilities": {"drop": ["SETUID"]}}}
+LOCKED_OUT = {"spec": {"containers": [WITHOUT_SETUID]}}
 
 
 @pytest.fixture(scope="module")
@@ -31,8 +36,7 @@ def changes_user(cluster):
 @pytest.fixture
 def locked_out(hold):
     """Return a holder whose sidecars may not follow a change of user."""
-    sidecar = {"name": "jobd", "securityContext": {"capabilities": {"drop": ["SETUID"]}}}
-    holder = hold(pod_template={"spec": {"containers": [sidecar]}})
+    holder = hold(pod_template=LOCKED_OUT)
     holder.await_problem("")
     return holder
 
@@ -85,13 +89,36 @@ def test_a_closed_container_costs_only_the_files_outside_the_folder(locked_out, 
     assert "lacks any files outside /jobd/work" in locked_out.notes[KEY][0]
 
 
-@pytest.mark.parametrize("need", ["artifacts", "costly"])
-def test_a_job_is_stopped_if_its_files_are_out_of_reach(locked_out, changes_user, need, tmp_path):
-    fields = {"work": with_artifact(tmp_path, "/data/out"), "costly_after_ms": 60_000}
+@pytest.mark.parametrize(
+    ("artifact", "costly_after_ms"),
+    [("/data/out", 60_000), ("", 0), ("", 8000)],
+    ids=["artifacts", "costly at once", "costly later"],
+)
+def test_a_job_is_stopped_if_its_files_are_out_of_reach(
+    locked_out, changes_user, artifact, costly_after_ms, tmp_path
+):
+    fields = {"work": with_artifact(tmp_path, artifact)} if artifact else {}
     container = changes_user("echo >/jobd/work/model; sleep 30")
-    end = run(locked_out, "", container=container, **(fields if need == "artifacts" else {}))
-    assert (end.reason, "outside /jobd/work would be lost" in end.detail) == ("spawn", True)
-    assert need == "artifacts" or kept(locked_out) == {"model"}
+    end = run(locked_out, "", costly_after_ms, container=container, **fields)
+    assert (end.obstacle, "outside /jobd/work would be lost" in end.detail) == ("artifacts", True)
+    assert artifact or kept(locked_out) == {"model"}
+
+
+def test_a_stopped_job_returns_its_folder_and_is_not_retried(cluster, changes_user, tmp_path):
+    section = cluster.section(pod_template=LOCKED_OUT)
+    line = "cd /jobd/work; echo | tee model other; trap 'exit 0' TERM; sleep 300 & wait"
+    flags = ["--pool", POOL, "--image", changes_user(line)["image"], "--retries", "1"]
+    with pool_node(tmp_path / "data", cluster, kubernetes=section) as node:
+        done = Laptop(node, tmp_path)("run", *flags, "--get", "model", "--", "sh", "-c", line)
+        (job,) = node.call("GET", "/jobs")["items"]
+        assert (job["state"], job["reason"], job["attempt"]) == ("failed", "artifacts", 1)
+        assert "outside /jobd/work would be lost" in done.err
+        assert "model" in artifacts(node, job["id"]) and "other" in kept_files(node, job["id"])
+
+
+def test_a_quick_job_may_have_a_closed_container(locked_out, changes_user):
+    end = run(locked_out, "", 60_000, container=changes_user("sleep 15"))
+    assert (end.code, locked_out.notes[KEY]) == (0, [])
 
 
 def test_a_quick_job_costs_no_search_for_other_files(holder, tmp_path, monkeypatch):

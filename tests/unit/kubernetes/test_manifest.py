@@ -283,21 +283,22 @@ def test_the_sidecar_stays_if_there_are_files_to_fetch(fields, stays):
 
 
 @pytest.mark.parametrize(
-    ("costly_after_ms", "fields", "is_stopped"),
+    ("costly_after_ms", "fields", "stopped_after_s"),
     [
-        (0, {}, True),
-        (0, {"ignore": ("files_left_in_pool",)}, False),
-        (60_000, {}, False),
-        (None, {"folder": "/job/files"}, True),
+        (0, {}, "0"),
+        (0, {"ignore": ("files_left_in_pool",)}, ""),
+        (60_000, {}, "60"),
+        (None, {"folder": "/job/files"}, "0"),
+        (None, {}, ""),
     ],
 )
-def test_only_costly_work_is_stopped_if_its_container_is_closed(
-    costly_after_ms, fields, is_stopped
+def test_a_closed_container_is_stopped_when_its_work_becomes_costly(
+    costly_after_ms, fields, stopped_after_s
 ):
     terms = None if costly_after_ms is None else FolderTerms(costly_after_ms)
     launch = replace(launch_of("true", **fields), pool=InPool(folder_terms=terms))
     sidecar = pod_manifest(HOLDER, KubernetesSettings(), "job/0/1", launch)["spec"]["containers"][1]
-    assert ("enters" in sidecar["command"]) is is_stopped
+    assert sidecar["command"][4:6] == ["guard", stopped_after_s]
 
 
 def test_only_the_outermost_matches_are_packed():

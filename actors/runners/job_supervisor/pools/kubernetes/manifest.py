@@ -140,15 +140,15 @@ def pod_manifest(
     init = helper | _preparing(directory, waits, text)
     if not launch.cpu_milli and "resources" not in given.get(SIDECAR, {}):
         init = _merged(init, _LEAST_REQUEST)
-    must_enter = directory.has_artifacts_outside or _is_costly_at_once(launch)
-    guard = helper | _guarding(launch, must_enter=must_enter, records=bool(redirected))
+    enter_by_s = _enter_by_s(launch, directory)
+    guard = helper | _guarding(launch, enter_by_s, records=bool(redirected))
     if lenders:  # the job's container has just pulled, and must not run without its sidecar
         guard[_POLICY] = policy or "IfNotPresent"
     spec["initContainers"] = [*spec.get("initContainers", ()), *lenders, init]
     if programs.needs_installation(launch):
         spec["initContainers"].append(_installer(job))
     # A sidecar can enter only a container that still runs, and only a shell waits for it.
-    is_first = must_enter and not redirected
+    is_first = enter_by_s == 0 and not redirected
     spec["containers"] = [guard, job] if is_first else [job | redirected, guard]
     own = _metadata(holder, key, container, signpost if redirected else "", failed_pull)
     metadata = _merged(template["metadata"], own)
@@ -442,22 +442,27 @@ def _preparing(directory: Directory, waits: str, redirect_script: str) -> Json:
     return {"name": INIT, "command": command} | ({"workingDir": start} if takes_code else {})
 
 
-def _is_costly_at_once(launch: Launch) -> bool:
-    """Return whether a job should rather not run than lose the files of its container."""
+def _enter_by_s(launch: Launch, directory: Directory) -> int | str:
+    """Return when a job stops rather than lose the files of a closed container, or "" for never."""
+    if directory.has_artifacts_outside:
+        return 0
+    if FILES_LEFT in launch.ignore:
+        return ""
+    return 0 if launch.folder else _costly_after_s(launch)
+
+
+def _costly_after_s(launch: Launch) -> int | str:
     terms = launch.pool and launch.pool.folder_terms
-    is_costly = not terms.costly_after_ms if terms else bool(launch.folder)
-    return is_costly and FILES_LEFT not in launch.ignore
+    return terms.costly_after_ms // 1000 if terms else ""
 
 
-def _guarding(launch: Launch, *, must_enter: bool, records: bool) -> Json:
+def _guarding(launch: Launch, enter_by_s: int | str, *, records: bool) -> Json:
     stays = launch.checkpoint or (launch.work and (launch.work.artifacts or launch.work.changes))
-    flags = ("enters" if must_enter else "", "always" if stays else "")
-    terms = launch.pool.folder_terms if launch.pool else None
-    costly_s = terms.costly_after_ms // 1000 if terms else ""
+    terms = (enter_by_s, "always" if stays else "", _costly_after_s(launch))
     timeout = f"{launch.timeout_ms / 1000:.3f}" if launch.timeout_ms else ""
     stopping = script.stopping(launch, launch.kill_grace_ms / 1000)
     sizes = (limits.KUBERNETES_LOG_BYTES, limits.KUBERNETES_SHORT_LOG_BYTES) if records else ()
-    command = script.command("guard", *flags, costly_s, timeout, *stopping, *sizes)
+    command = script.command("guard", *terms, timeout, *stopping, *sizes)
     return {"name": SIDECAR, "command": _literal(command)}
 
 

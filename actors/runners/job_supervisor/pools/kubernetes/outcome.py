@@ -217,7 +217,7 @@ def result(pod: Pod, launch: Launch, cause: str) -> End:
     if cause == "timeout":
         return end._replace(reason="timeout")
     if cause == "unreadable":
-        return End("spawn", _CLOSED)
+        return end._replace(reason="signal", detail=_CLOSED, obstacle="artifacts")
     if cause:
         return end._replace(reason="killed", kill_reason=cause[len(_KILLED) :])
     if ended.reason == "OOMKilled" and (ended.exit_code or LOST_PROCESS not in launch.ignore):

@@ -246,9 +246,9 @@ leave_log() { # SHORT_BYTES
 # -- the sidecar
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
-guard() { # MUST_ENTER STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
-    must_enter=$1 costly_s=$3 poll_s=1 tries=10 && shift
-    [ -z "$must_enter" ] || poll_s=0.02 tries=500
+guard() { # ENTER_BY_S STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
+    enter_by_s=$1 costly_s=$3 poll_s=1 tries=10 && shift
+    [ "$enter_by_s" != 0 ] || poll_s=0.02 tries=500
     # shellcheck disable=SC2064 # the trap needs this function's arguments
     trap "outlast_job $4 $5 $7" TERM
     job=$(first_process) && enter # a shell waits for `record`, so it can't end before this
@@ -260,7 +260,7 @@ guard() { # MUST_ENTER STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT
     until [ -e $TOP/entered ] || enter || ! runs "$job"; do
         [ $((tries -= 1)) -gt 0 ] && sleep 0.01 && continue
         echo >$TOP/start
-        [ -z "$must_enter" ] || stop unreadable "$4" "$5"
+        [ -z "$enter_by_s" ] || { sleep "$enter_by_s"; stop unreadable "$4" "$5"; } &
         break
     done
     [ -z "$3" ] || { sleep "$3"; stop timeout "$4" "$5"; } &
