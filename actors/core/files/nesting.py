@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Iterable
+import posixpath
+from collections.abc import Collection, Container, Iterable, Iterator
 
 
 def innermost(path: str, tops: Container[str]) -> str:
@@ -15,6 +16,12 @@ def innermost(path: str, tops: Container[str]) -> str:
 def is_inside(tops: Collection[str], path: str) -> bool:
     """Return whether a path is among `tops`, or below one of them."""
     return bool(tops and innermost(path, tops))
+
+
+def names_below(folder: str, paths: Iterable[str]) -> Iterator[str]:
+    """Yield the paths that lie below a folder, relative to that folder."""
+    prefix = posixpath.join(posixpath.normpath(folder), "")
+    return (path.removeprefix(prefix) for path in paths if path.startswith(prefix))
 
 
 def folders_of(paths: Iterable[str]) -> set[str]:

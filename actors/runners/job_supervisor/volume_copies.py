@@ -18,7 +18,7 @@ from actors.backends.job_folders.work_files import folder_stamps, listed_in
 from actors.core.files.caches import Caches
 from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.layout import CONTAINER_WORK
-from actors.core.files.nesting import is_inside
+from actors.core.files.nesting import is_inside, names_below
 from actors.core.files.patterns import Patterns
 from actors.core.files.work_port import ENTRIES, is_replaceable
 from actors.core.supervisor.launch import Work
@@ -75,13 +75,9 @@ class VolumeCopies:
 
         Those that the job hasn't written are recorded, so that they don't pass for its work.
         """
-        wanted, prefix = Patterns(patterns), posixpath.join(posixpath.normpath(start), "")
-        matches = {
-            name: path
-            for path in stamps
-            if path.startswith(prefix) and not is_inside(self._other_mounts, path)
-            if wanted.covers(name := path.removeprefix(prefix))
-        }
+        names = filter(Patterns(patterns).covers, names_below(start, stamps))
+        paths = {name: posixpath.normpath(posixpath.join(start, name)) for name in names}
+        matches = {e: path for e, path in paths.items() if not is_inside(self._other_mounts, path)}
         unwritten = {
             name: Stamp(stamps[path][0], stamps[path][1] * 10**9)
             for name, path in matches.items()

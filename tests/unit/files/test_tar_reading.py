@@ -118,7 +118,7 @@ def test_a_long_run_of_digits_takes_linear_time():
 def test_the_extended_attributes_of_a_container_s_files_take_linear_time(tmp_path):
     member = extended(record(b"SCHILY.xattr.user.a", b"1" * 100_000)) + header("a")
     with capped():
-        files._unpack(iter([member + bytes(1024)]), str(tmp_path / "output"), 10)
+        files._unpack(iter([member + bytes(1024)]), tmp_path / "output", 10)
         transfers._cut_off_end(archive := io.BytesIO(member + bytes(5120)), 0)
     assert (tmp_path / "output").read_bytes() == b""
     assert archive.getvalue() == member

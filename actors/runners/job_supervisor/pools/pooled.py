@@ -34,7 +34,6 @@ from actors.runners.job_supervisor.runner import Left
 
 _SPAWNED: Final = Spawned(0, 0, None)
 _TRAIL_BYTES: Final = 1024 * 1024  # of the log between two updates of the trail
-_OWN_FIELDS: Final = ("kill_reason", "has_folder_terms", "unfinished")  # of `End`
 _TOO_SUDDEN: Final = "the job ended too suddenly to return the files since its last copy"
 
 
@@ -183,7 +182,20 @@ class Pooled:
             attempt.warn(left_behind(_TOO_SUDDEN))
         attempt.unfinished = end.unfinished
         has_state = not self._started_at or Path(attempt.directory, HAS_LAST_STATE).exists()
-        left_in = hand_over_folder(attempt.directory, attempt.launch)
-        fields = {name: value for name, value in end._asdict().items() if name not in _OWN_FIELDS}
-        attempt.ended(**fields, lacks_state=not has_state, left_in=left_in)
+        attempt.ended(
+            end.reason,
+            end.detail,
+            code=end.code,
+            signal=end.signal,
+            cpu_ms=end.cpu_ms,
+            max_rss_bytes=end.max_rss_bytes,
+            obstacle=end.obstacle,
+            image=end.image,
+            artifacts_error=end.artifacts_error,
+            output_error=end.output_error,
+            left_in=hand_over_folder(attempt.directory, attempt.launch),
+            lacks_state=not has_state,
+            warning=end.warning,
+            skipped_caches=end.skipped_caches,
+        )
         self._on_end(attempt.key)

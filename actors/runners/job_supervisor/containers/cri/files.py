@@ -36,6 +36,7 @@ from actors.runners.job_supervisor.containers.engine import CopyError
 from actors.runners.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.runners.job_supervisor.containers.problems import CannotStartError
 from actors.runners.job_supervisor.containers.work import WORK, files_of, normal_path
+from actors.runners.job_supervisor.incoming import stand_in_output
 
 _FILES: Final = "files"
 _OWN: Final = os.path.dirname(OUTPUT)  # noqa: PTH120 - a path in the container
@@ -138,13 +139,11 @@ def fetch_output(disk: Path, path: Path, most: int) -> None:
     except FileNotFoundError:
         return
     except PermissionError:
-        status = None
-    if status is None or not stat.S_ISREG(status.st_mode) or not os.access(source, os.R_OK):
-        path.mkdir(exist_ok=True)
-    elif status.st_size > most:
-        with path.open("wb") as target:
-            target.truncate(most + 1)
-    elif status.st_size:
+        size_bytes = -1
+    else:
+        is_readable = stat.S_ISREG(status.st_mode) and os.access(source, os.R_OK)
+        size_bytes = status.st_size if is_readable else -1
+    if size_bytes and not stand_in_output(path, size_bytes, most):
         shutil.copyfile(source, path, follow_symlinks=False)
 
 

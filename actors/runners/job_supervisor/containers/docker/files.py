@@ -10,6 +10,7 @@ import tarfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from decimal import Decimal
+from pathlib import Path
 from typing import Any, Final
 
 from docker.api.client import APIClient
@@ -26,6 +27,7 @@ from actors.folders.walking import is_folder
 from actors.runners.job_supervisor.containers.engine import CopyError
 from actors.runners.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.runners.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
+from actors.runners.job_supervisor.incoming import stand_in_output
 
 _ANSWER_S: Final = 60.0
 _STAT: Final = "X-Docker-Container-Path-Stat"
@@ -58,7 +60,7 @@ def files(launch: Launch) -> bytes:
         return archive.getvalue() + TAR_END
 
 
-def fetch_output(client: APIClient, container: str, path: str, most: int) -> None:
+def fetch_output(client: APIClient, container: str, path: Path, most: int) -> None:
     """Copy what a container has written to $JOBD_OUTPUT, if it has, to a path of this machine."""
     found = stat_of(client, container, OUTPUT)
     if found is not None and found["size"]:
@@ -172,16 +174,11 @@ class Pieces(io.RawIOBase):
         return size
 
 
-def _unpack(pieces: Iterator[bytes], path: str, most: int) -> None:
+def _unpack(pieces: Iterator[bytes], path: Path, most: int) -> None:
     """Extract an archive's first member, or a stand-in if it is too large or not a file."""
     archive = TarReader(io.BufferedReader(Pieces(pieces)))
     member = next(iter(archive), None)
     assert member is not None, "the engine found it"
-    if not member.isreg():
-        os.mkdir(path)  # noqa: PTH102 - as everything here, by text
-        return
-    with open(path, "wb") as target:  # noqa: PTH123
-        if member.size > most:
-            target.truncate(most + 1)
-        else:
+    if not stand_in_output(path, member.size if member.isreg() else -1, most):
+        with path.open("wb") as target:
             shutil.copyfileobj(archive, target)

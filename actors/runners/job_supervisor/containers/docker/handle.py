@@ -273,7 +273,7 @@ class DockerHandle:
         """Copy $JOBD_OUTPUT to a path."""
         try:
             with self._copying() as client:
-                fetch_output(client, self._id, str(path), most)
+                fetch_output(client, self._id, path, most)
         except CopyError as error:
             self._log.note(f"the container engine can't read $JOBD_OUTPUT: {error}")
             path.mkdir(exist_ok=True)

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from actors.backends.job_folders.work_files import archive_of
 from actors.core.files.container_files import FROM_CONTAINER
 from actors.core.files.listing import FileEntry
-from actors.core.files.nesting import is_inside
+from actors.core.files.nesting import is_inside, names_below
 from actors.core.files.patterns import Patterns
 from actors.core.files.settling import Stamps
 from actors.core.supervisor.launch import Launch, Work
@@ -31,7 +31,12 @@ from actors.folders.state_archive import StateFile, state_pieces
 from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES, OUTPUT_BYTES
 from actors.model.job_files import Changes
-from actors.runners.job_supervisor.incoming import incoming_artifacts, scratch_file, unmatched_in
+from actors.runners.job_supervisor.incoming import (
+    incoming_artifacts,
+    scratch_file,
+    stand_in_output,
+    unmatched_in,
+)
 from actors.runners.job_supervisor.link_contents import LinkContents
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.runners.job_supervisor.pools.errors import RejectedError
@@ -77,7 +82,7 @@ class _Search(NamedTuple):
     base: str  # a folder, as the job sees it
     top: str  # the same folder, as the script sees it
     patterns: Sequence[str]
-    listing: Callable[[], Iterable[str]]  # of all that a link may lead to there
+    paths: Callable[[], Iterable[str]]  # all that a link may lead to
 
 
 class Transfers:
@@ -115,28 +120,19 @@ class Transfers:
         await repeated(unpack)
 
     async def fetch_result(self, launch: Launch, output: Path) -> str:
-        """Copy `$JOBD_OUTPUT`, and return the cause of a stop. Raises CopyError, OSError.
+        """Copy `$JOBD_OUTPUT`, and return the cause of a stop. Raises CopyError, OSError."""
+        return await repeated(partial(self._result, launch.output_bytes or OUTPUT_BYTES, output))
 
-        An output that is too large, or not a regular file, is recognizable as that in the copy.
-        """
-        most = launch.output_bytes or OUTPUT_BYTES
-        return await repeated(partial(self._fetch_result, most, output))
-
-    async def _fetch_result(self, most: int, output: Path) -> str:
+    async def _result(self, most: int, output: Path) -> str:
         if output.is_dir():
             output.rmdir()
         with output.open("wb") as copy:
             printed = await self._run(("result", most), take=copy.write)
-            size, _, cause = printed.partition("\n")
-            if not size.removeprefix("-").isdecimal() or not cause.endswith("\n"):
-                raise RejectedError(502, "the sidecar's response is incomplete")
-            if int(size) > most:
-                copy.truncate(most + 1)
-            elif copy.tell() < int(size):
-                raise BrokenCopyError("the output has arrived incomplete")
-        if int(size) < 0:
-            output.unlink()
-            output.mkdir()
+        size, _, cause = printed.partition("\n")
+        if not size.removeprefix("-").isdecimal() or not cause.endswith("\n"):
+            raise RejectedError(502, "the sidecar's response is incomplete")
+        if not stand_in_output(output, int(size), most) and output.stat().st_size < int(size):
+            raise BrokenCopyError("the output has arrived incomplete")
         return cause.strip()
 
     async def fetch_artifacts(self, launch: Launch) -> Collected:
@@ -152,16 +148,14 @@ class Transfers:
             relative, start = relative_only(work.artifacts), launch.cwd or WORK
             await repeated(partial(self._list, listing, launch))
             listed = await asyncio.to_thread(outermost_matches, listing, Patterns(relative))
-            await append(listed, _Search(WORK, WORK, relative, partial(_names_in, listing)))
+            await append(listed, _Search(WORK, WORK, relative, partial(_paths_in, listing)))
             paths = [*in_copies, *(f"{WORK}/{path}" for path in listed)]
             unmatched = await asyncio.to_thread(unmatched_in, archive, relative)
             # A result in a relative volume may be up to date, as `make` leaves it.
             found = await asyncio.to_thread(volumes.take_matches, unmatched, start, in_copies)
-            await append(found, _Search(start, start, unmatched, partial(_below, start, in_copies)))
-            wanted = [
-                *Patterns(unmatched).unmatched(found),
-                *filter(posixpath.isabs, work.artifacts),
-            ]
+            await append(found, _Search(start, start, unmatched, in_copies.keys))
+            wanted = Patterns(unmatched).unmatched(found)
+            wanted += tuple(filter(posixpath.isabs, work.artifacts))
             is_searched = wanted and self._pod.lists_written_files
             written = await self.written(has_ended=True) if is_searched else Written({}, None)
             has_unmatched = False
@@ -171,7 +165,7 @@ class Transfers:
                 found = volumes.take_matches([as_collected(pattern)], base, written.stamps)
                 top = base if is_inside([WORK], base) else CONTAINER + base
                 own = [as_collected(each) for each in wanted if base_of(each) == base_of(pattern)]
-                await append(found, _Search(base, top, own, partial(_below, base, written.stamps)))
+                await append(found, _Search(base, top, own, written.stamps.keys))
                 paths += [posixpath.join(base, name) for name in found]
                 has_unmatched |= not found
             archive.write(TAR_END)
@@ -186,8 +180,8 @@ class Transfers:
         links = await asyncio.to_thread(LinkContents, archive, start, search.base, patterns)
         while links.roots:
             with scratch_file(work) as found:
-                targets = await asyncio.to_thread(links.among, search.listing())
-                await self._append(targets, found, search.top)
+                listed = names_below(search.base, search.paths())
+                await self._append(await asyncio.to_thread(links.among, listed), found, search.top)
                 found.write(TAR_END)
                 found.seek(0)
                 reader = TarReader(found)
@@ -281,24 +275,19 @@ class Transfers:
         return _UNREADABLE.findall(errors)
 
 
-def _names_in(listing: BinaryIO) -> Iterator[str]:
-    """Read the output of `find -print0`."""
+def _paths_in(listing: BinaryIO) -> Iterator[str]:
+    """Read the output of the script's `list`."""
     rest = b""
     listing.seek(0)
     while data := listing.read(_COMMAND_BYTES):
         *names, rest = (rest + data).split(b"\0")
-        yield from (os.fsdecode(name).removeprefix("./") for name in names)
-
-
-def _below(folder: str, paths: Iterable[str]) -> Iterator[str]:
-    prefix = posixpath.join(posixpath.normpath(folder), "")
-    return (path.removeprefix(prefix) for path in paths if path.startswith(prefix))
+        yield from (WORK + os.fsdecode(name).removeprefix(".") for name in names)
 
 
 def outermost_matches(listing: BinaryIO, patterns: Patterns) -> list[str]:
     """Pick paths from the listing of a folder. It may be slow, and raises CopyError."""
     paths: list[str] = []
-    for path in _names_in(listing):
+    for path in names_below(WORK, _paths_in(listing)):
         if not (paths and path.startswith(f"{paths[-1]}/")) and patterns.covers(path):
             paths.append(path)
         if len(paths) > FILE_SET_ENTRIES:

@@ -8,7 +8,6 @@ gateway repeats what is still needed.
 from __future__ import annotations
 
 import asyncio
-import os
 from collections import defaultdict
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractContextManager
@@ -25,7 +24,7 @@ from actors.core.supervisor.launch import InPool
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
 from actors.runners.job_supervisor.complaints import complain
-from actors.runners.job_supervisor.incoming import CannotStoreError, incoming
+from actors.runners.job_supervisor.incoming import CannotStoreError, incoming, stand_in_output
 from actors.runners.job_supervisor.pools.copying import (
     BrokenCopyError,
     CopyError,
@@ -42,15 +41,7 @@ from actors.runners.job_supervisor.pools.port import (
     working_for,
 )
 from actors.runners.job_supervisor.pools.ray.launches import files_of, launch_for_gateway
-from actors.runners.ray_gateway.wire import (
-    NOT_A_FILE,
-    OTHER,
-    STATE,
-    Channel,
-    Message,
-    cancel,
-    in_pieces,
-)
+from actors.runners.ray_gateway.wire import OTHER, STATE, Channel, Message, cancel, in_pieces
 
 _TRANSFERS: Final = 8  # at once in each direction; further ones wait
 _UPLOAD_AGAIN_S: Final = 0.1
@@ -276,17 +267,13 @@ class Link:
         return str(end.get("folder_error") or "")
 
     async def _store_output(self, handover: Handover, size: int, inline: bytes) -> None:
-        """Write the output. One that is too large, or no file, stays recognisable as that."""
         path = Path(handover.directory, "output")
         most = handover.launch.output_bytes or OUTPUT_BYTES
-        if size == NOT_A_FILE:
-            _on_node(path.mkdir, exist_ok=True)
-        elif size > most:
-            _on_node(path.touch)
-            _on_node(os.truncate, path, most + 1)
-        elif size > len(inline):
+        if not size or _on_node(stand_in_output, path, size, most):
+            return
+        if size > len(inline):
             await self._download(handover.key, "output", partial(incoming, path))
-        elif size:
+        else:
             _on_node(path.write_bytes, inline)
 
     async def _download(self, key: str, part: str, open_file: _OpenFile, number: int = 0) -> None:
