@@ -17,9 +17,9 @@ from actors.core.files.known_links import KnownLinks, Reach
 from actors.core.files.links import stays_inside
 from actors.core.files.nesting import folders_of, is_inside
 from actors.core.files.patterns import Patterns, names_of
-from actors.folders.archives import member_pieces
+from actors.folders.archives import TAR_END, member_pieces
 from actors.folders.collecting import stand_in
-from actors.folders.tar_reader import Readable
+from actors.folders.tar_reader import Readable, TarReader
 from actors.runners.job_supervisor.incoming import members_from
 
 
@@ -56,15 +56,23 @@ class LinkContents:
         """The names that are needed next, each with its contents or with the link above it."""
         return {self._name_of(reach.path) for reach in self._wanted}
 
-    def among(self, listing: Iterable[str]) -> list[str]:
-        """Return the innermost names that are needed next. A listed folder precedes its entries."""
-        roots, chosen = self.roots, dict[str, None]()
+    @property
+    def common_root(self) -> str:
+        """The innermost name that has all `roots` at or below it."""
+        return posixpath.commonpath(list(self.roots))
+
+    def among(self, files: Iterable[str]) -> list[str]:
+        """Return those of some files and links that are needed next."""
+        roots = self.roots
         above = folders_of(roots)
-        for name in listing:
-            chosen.pop(posixpath.dirname(name), None)
-            if name in above or is_inside(roots, name):
-                chosen[name] = None
-        return list(chosen)
+        return [name for name in files if name in above or is_inside(roots, name)]
+
+    def append_file(self, file: BinaryIO) -> None:
+        """Like `append`, for an archive that has just been written and lacks its end."""
+        file.write(TAR_END)
+        file.seek(0)
+        reader = TarReader(file)
+        self.append((member, reader) for member in reader)
 
     def append(self, members: Iterable[tuple[tarfile.TarInfo, Readable]]) -> None:
         """Take at least the entries for the `roots`. No link may have been followed to them."""

@@ -161,6 +161,18 @@ def test_links_among_the_artifacts_lead_to_their_contents(place_name, place, fla
     assert "warning" not in done.err
 
 
+@pytest.mark.parametrize(
+    ("pattern", "from_image"),
+    [("model/", "model/code"), ("/app/model/", "model/code"), ("/app/", "app/train.sh")],
+)
+def test_artifacts_may_include_files_of_the_image(place_name, place, pattern, from_image, tmp_path):
+    only_in(place_name, "docker", "pod")
+    flags = [*place.flags(""), "--image", "app:test", "--cwd", "/app", "--get", pattern]
+    line = "mkdir model; ln -s ../train.sh model/code"
+    Laptop(place.node, tmp_path)("run", *flags, "--", "sh", "-ec", line, code=0)
+    assert readable(tmp_path).get(from_image) == TRAIN
+
+
 def test_a_container_keeps_no_system_files(place_name, place, tmp_path):
     only_in(place_name, *CONTAINERS)
     line = 'mkdir -p "$HOME/.cache"; echo | tee "$HOME/.cache/x" /tmp/kept /etc/x; sh train.sh'

@@ -19,12 +19,17 @@ from actors.core.supervisor.launch import Work
 from actors.folders.archives import TAR_END, pack_tar, skipped_in_archive
 from actors.folders.tar_reader import TarReader
 from actors.runners.job_supervisor.link_contents import LinkContents
+from actors.runners.job_supervisor.pools.kubernetes.pod import (
+    WRITTEN_FILES_ANNOTATION,
+    Metadata,
+    Pod,
+)
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.runners.ray_gateway.worker import archives as ray_archives
 from tests.environments.kubernetes.holder import launch_of
 from tests.unit.files.collected import pack_folder, write
-from tests.unit.kubernetes.pod_exec import FINISHED, LocalExec
+from tests.unit.kubernetes.pod_exec import LocalExec
 
 WORK = "/jobd/work"
 FOLDERS = ("out", "out/in", "a", "a/b", "c")
@@ -62,7 +67,8 @@ class Job:
         (self.directory / ENTRIES).write_bytes(msgspec.msgpack.encode([]))
         fields = {"chunks": "", "has_volume": True, "first_folder": "", "artifacts": ("out",)}
         launch = launch_of("", work=Work(directory=str(self.directory), **fields))
-        transfers = Transfers(Sidecars(LocalExec(self.directory)), FINISHED)
+        pod = Pod(Metadata("its-pod", annotations={WRITTEN_FILES_ANNOTATION: "true"}))
+        transfers = Transfers(Sidecars(LocalExec(self.directory)), pod)
         asyncio.run(transfers.fetch_artifacts(launch))
         return self.unpacked((self.directory / ARCHIVE).read_bytes())
 

@@ -226,7 +226,7 @@ class Matches:
     def _add_link_contents(self, file: BinaryIO, offset: int) -> None:
         links = LinkContents(file, offset, self._base, self._search.patterns)
         while links.roots:
-            root = "" if self.roots == [""] else posixpath.commonpath(list(links.roots))
+            root = "" if self.roots == [""] else links.common_root
             while root and not self._is_real(root):
                 root = posixpath.dirname(root)
             with self._members(root) as members:

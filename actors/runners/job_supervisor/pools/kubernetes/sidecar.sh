@@ -406,6 +406,11 @@ written_outside() {
         pick "\$1 > $since || \$1 == $since && \$3 >= $since { sub(/[0-9]+ /, x); print }"
 }
 
+look_outside() { # PATH: in the job's container, and without a link in it
+    cd $TOP && set -f && stamps "$CONTAINER$1" \( -name '' $(cat mounts) \) -prune -o
+    echo end
+}
+
 # -- the job's saved state. The file `unsaved` arrives with it. The image's code is no part of it.
 
 look() { # FOLDER...

@@ -8,10 +8,10 @@ import os
 import posixpath
 import re
 import tarfile
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import chain, repeat
+from itertools import chain
 from pathlib import Path, PurePosixPath
 from typing import BinaryIO, Final, NamedTuple
 
@@ -78,11 +78,16 @@ class Collected(NamedTuple):
     has_unmatched: bool = False
 
 
-class _Search(NamedTuple):
-    base: str  # a folder, as the job sees it
-    top: str  # the same folder, as the script sees it
-    patterns: Sequence[str]
-    paths: Callable[[], Iterable[str]]  # all that a link may lead to
+class _Folder(NamedTuple):
+    """A folder of the job's container. The Pod's volume has it too, unless it `is_outside`."""
+
+    path: str
+    is_outside: bool = False
+
+    @property
+    def top(self) -> str:
+        """Its path for the script."""
+        return CONTAINER + self.path if self.is_outside else self.path
 
 
 class Transfers:
@@ -141,19 +146,18 @@ class Transfers:
         assert work is not None, "a job with artifacts has a directory"
         volumes = await asyncio.to_thread(VolumeCopies, work, launch.folder, secret_targets(launch))
         in_copies: dict[str, tuple[int, int]] = {}
-        with incoming_artifacts(work) as archive, scratch_file(work) as listing:
+        with incoming_artifacts(work) as archive:
             append = partial(self._append_matches, work, archive)
             for copy in volumes.copies:
                 in_copies |= await self._fetch_changes(work, volumes, copy, archive)
             relative, start = relative_only(work.artifacts), launch.cwd or WORK
-            await repeated(partial(self._list, listing, launch))
-            listed = await asyncio.to_thread(outermost_matches, listing, Patterns(relative))
-            await append(listed, _Search(WORK, WORK, relative, partial(_paths_in, listing)))
+            listed = await repeated(partial(self._list, work, Patterns(relative), launch))
+            await append(listed, _Folder(WORK), relative)
             paths = [*in_copies, *(f"{WORK}/{path}" for path in listed)]
             unmatched = await asyncio.to_thread(unmatched_in, archive, relative)
             # A result in a relative volume may be up to date, as `make` leaves it.
             found = await asyncio.to_thread(volumes.take_matches, unmatched, start, in_copies)
-            await append(found, _Search(start, start, unmatched, in_copies.keys))
+            await append(found, _Folder(start), unmatched)
             wanted = Patterns(unmatched).unmatched(found)
             wanted += tuple(filter(posixpath.isabs, work.artifacts))
             is_searched = wanted and self._pod.lists_written_files
@@ -162,41 +166,48 @@ class Transfers:
             for pattern in wanted:
                 # The image's code may write to its own directory, wherever it starts.
                 base = base_of(pattern) or (start if start != WORK else written.start or WORK)
-                found = volumes.take_matches([as_collected(pattern)], base, written.stamps)
-                top = base if is_inside([WORK], base) else CONTAINER + base
+                folder = _Folder(base, is_outside=not is_inside([WORK], base))
+                take = partial(volumes.take_matches, [as_collected(pattern)], base)
+                found, (root,) = take(written.stamps), Patterns([as_collected(pattern)]).roots()
+                if found and base_of(pattern) and root:  # then it takes the unwritten files too
+                    found = take(written.stamps | await self._look_at(folder, root))
                 own = [as_collected(each) for each in wanted if base_of(each) == base_of(pattern)]
-                await append(found, _Search(base, top, own, written.stamps.keys))
+                await append(found, folder, own)
                 paths += [posixpath.join(base, name) for name in found]
                 has_unmatched |= not found
             archive.write(TAR_END)
         return Collected(paths, has_unmatched)
 
     async def _append_matches(
-        self, work: Work, archive: BinaryIO, names: Sequence[str], search: _Search
+        self, work: Work, archive: BinaryIO, names: list[str], folder: _Folder, globs: Iterable[str]
     ) -> None:
-        """Add the matches of a search, and the contents of the links among them."""
-        start, patterns = archive.seek(0, os.SEEK_END), Patterns(search.patterns)
-        await self._append(names, archive, search.top)
-        links = await asyncio.to_thread(LinkContents, archive, start, search.base, patterns)
-        while links.roots:
+        """Add the matches in a folder, and the contents of the links among them."""
+        start = archive.seek(0, os.SEEK_END)
+        await self._append(names, archive, folder.top)
+        links = await asyncio.to_thread(LinkContents, archive, start, folder.path, Patterns(globs))
+        while links.roots and self._pod.lists_written_files:
+            # A longer path might lead through a link.
+            files = await self._look_at(folder, links.common_root.partition("/")[0])
+            targets = await asyncio.to_thread(links.among, names_below(folder.path, files))
             with scratch_file(work) as found:
-                listed = names_below(search.base, search.paths())
-                await self._append(await asyncio.to_thread(links.among, listed), found, search.top)
-                found.write(TAR_END)
-                found.seek(0)
-                reader = TarReader(found)
-                await asyncio.to_thread(links.append, zip(reader, repeat(reader)))
+                await self._append(targets, found, folder.top)
+                await asyncio.to_thread(links.append_file, found)
+
+    async def _look_at(self, folder: _Folder, name: str = "") -> dict[str, tuple[int, int]]:
+        """Return the size and the time of each file at or below an entry of a folder."""
+        path, is_outside = posixpath.normpath(posixpath.join(folder.path, name)), folder.is_outside
+        call = ("as_job", ["look_outside", path]) if is_outside else ("look_at_copy", [f".{path}"])
+        lines = await repeated(partial(self._lines, *call))
+        return await asyncio.to_thread(_written_in if is_outside else _stamps_in, lines)
 
     async def _fetch_changes(
         self, work: Work, volumes: VolumeCopies, copy: Changes, archive: BinaryIO
     ) -> dict[str, tuple[int, int]]:
         """Append the changes to a copy, and return the sizes and times of all of its files."""
-        lines = await repeated(partial(self._lines, "look_at_copy", [f".{copy.path}"]))
-        stamps = _stamps_in(lines)
-        paths = await asyncio.to_thread(volumes.candidates, copy, stamps)
+        stamps = await self._look_at(_Folder(copy.path))
+        names = [path[1:] for path in await asyncio.to_thread(volumes.candidates, copy, stamps)]
         with scratch_file(work) as found:
-            search = _Search("/", "/", [glob.escape(copy.path)], list)
-            await self._append_matches(work, found, [path[1:] for path in paths], search)
+            await self._append_matches(work, found, names, _Folder("/"), [glob.escape(copy.path)])
             found.write(TAR_END)
             await asyncio.to_thread(volumes.append, copy, found, "/", archive)
         return stamps
@@ -210,8 +221,7 @@ class Transfers:
         start = None
         if lines.startswith(("/", "\n")):
             start, _, lines = lines.partition("\n")
-        stamps = await asyncio.to_thread(_stamps_in, lines)
-        return Written({path_of(name[1:]): stamp for name, stamp in stamps.items()}, start)
+        return Written(await asyncio.to_thread(_written_in, lines), start)
 
     async def fetch_written(self, names: Sequence[str], archive: BinaryIO) -> list[str]:
         """Begin an archive with some of those files, by `name_of`. Return the unreadable ones."""
@@ -261,9 +271,10 @@ class Transfers:
         archive.write(TAR_END)
         return _UNREADABLE.findall(errors)
 
-    async def _list(self, listing: BinaryIO, launch: Launch) -> None:
-        listing.truncate(listing.seek(0))
-        await self._run(("list", *mount_points(launch)), take=listing.write, is_long=True)
+    async def _list(self, work: Work, patterns: Patterns, launch: Launch) -> list[str]:
+        with scratch_file(work) as listing:
+            await self._run(("list", *mount_points(launch)), take=listing.write, is_long=True)
+            return await asyncio.to_thread(outermost_matches, listing, patterns)
 
     async def _pack(self, names: bytes, top: str, archive: BinaryIO, start: int) -> list[str]:
         archive.truncate(archive.seek(start))
@@ -275,21 +286,16 @@ class Transfers:
         return _UNREADABLE.findall(errors)
 
 
-def _paths_in(listing: BinaryIO) -> Iterator[str]:
-    """Read the output of the script's `list`."""
+def outermost_matches(listing: BinaryIO, patterns: Patterns) -> list[str]:
+    """Pick paths from the output of `find -print0`. It may be slow, and raises CopyError."""
+    paths: list[str] = []
     rest = b""
     listing.seek(0)
     while data := listing.read(_COMMAND_BYTES):
         *names, rest = (rest + data).split(b"\0")
-        yield from (WORK + os.fsdecode(name).removeprefix(".") for name in names)
-
-
-def outermost_matches(listing: BinaryIO, patterns: Patterns) -> list[str]:
-    """Pick paths from the listing of a folder. It may be slow, and raises CopyError."""
-    paths: list[str] = []
-    for path in names_below(WORK, _paths_in(listing)):
-        if not (paths and path.startswith(f"{paths[-1]}/")) and patterns.covers(path):
-            paths.append(path)
+        for path in (os.fsdecode(name).removeprefix("./") for name in names):
+            if not (paths and path.startswith(f"{paths[-1]}/")) and patterns.covers(path):
+                paths.append(path)
         if len(paths) > FILE_SET_ENTRIES:
             raise CopyError(f"there are more than {FILE_SET_ENTRIES} (FILE_SET_ENTRIES)")
     return paths
@@ -310,6 +316,10 @@ def path_of(name: str) -> str:
 
 def _stamps_in(lines: str) -> dict[str, tuple[int, int]]:
     return {f"/{path}": (int(size), int(time)) for size, time, path in _COPY_STAMP.findall(lines)}
+
+
+def _written_in(lines: str) -> dict[str, tuple[int, int]]:
+    return {path_of(name[1:]): stamp for name, stamp in _stamps_in(lines).items()}
 
 
 def _batches(names: Iterable[bytes]) -> Iterator[bytes]:
