@@ -105,7 +105,8 @@ def as_seen_by_job(top: Path) -> Path:
 def note_seen_at(top: Path, directory: str) -> None:
     """Record the path that a container gives a job's folder, for the links that it makes."""
     with suppress(OSError):  # the job's result then names such a link
-        top.with_name(SEEN_AT).write_text(directory, "utf-8")
+        top.with_name(SEEN_AT).unlink(missing_ok=True)
+        top.with_name(SEEN_AT).symlink_to(directory)  # unlike a file, it can't block its reader
 
 
 def stand_in(path: str) -> tarfile.TarInfo:
@@ -180,8 +181,8 @@ class _Copier:
     def _aliases(self) -> list[Path]:
         """The other paths by which the job's absolute links may name the folder."""
         aliases = [as_seen_by_job(self._top), _IN_CONTAINER]
-        with suppress(OSError, ValueError):
-            aliases.append(Path((self._top.parent / SEEN_AT).read_text("utf-8")))
+        with suppress(OSError):
+            aliases.append((self._top.parent / SEEN_AT).readlink())
         return [Path(os.path.realpath(each)) for each in aliases]
 
     def _rebased(self, path: Path) -> Path:

@@ -25,7 +25,7 @@ MOUNTED: Final = "mounted"  # the kept files of a container of containerd
 IN_ENGINE: Final = "in-engine"  # an empty file: Docker or Podman keeps the working directory
 IN_CONTAINER: Final = "in-container"  # an empty file: only the exited container has some files
 FROM_IMAGE: Final = "image"  # the id of the image whose directory is in `files`
-SEEN_AT: Final = "seen-at"  # the path that `files` had in a container, besides /jobd/work
+SEEN_AT: Final = "seen-at"  # a link: the path of `files` in a container, besides /jobd/work
 PARTIAL: Final = ".part"  # follows the name of a file that is still arriving
 
 # The folders that a job may write without anyone missing them afterwards.

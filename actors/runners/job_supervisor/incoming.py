@@ -62,20 +62,6 @@ def incoming(
             partial.unlink()
 
 
-def stand_in_output(path: Path, size_bytes: int, most: int) -> bool:
-    """Write a stand-in for an output that is too large, or for the size -1 no regular file.
-
-    Return whether the output needs one. Raises OSError.
-    """
-    if size_bytes > most:
-        with path.open("wb") as file:
-            file.truncate(most + 1)
-    elif size_bytes < 0 and not path.is_dir():
-        path.unlink(missing_ok=True)
-        path.mkdir()
-    return not 0 <= size_bytes <= most
-
-
 def incoming_artifacts(work: Work) -> AbstractContextManager[BinaryIO]:
     """Return `incoming` for an attempt's archive, which must leave the disk's reserve alone."""
     return incoming(Path(work.directory, ARCHIVE), keeps_reserve=True)

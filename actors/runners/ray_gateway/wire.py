@@ -37,7 +37,6 @@ PIECE_BYTES: Final = 256 * 1024
 PING_S: Final = 5.0
 STDERR: Final = 2
 INSTALLER: Final = 3  # the stream for the output of an installation: the port's `PROGRESS_STREAM`
-NOT_A_FILE: Final = -1  # the `output_bytes` of an attempt whose $JOBD_OUTPUT is no regular file
 STATE: Final = "state"  # the two parts of a job's files that have copies
 OTHER: Final = "other"
 _LENGTHS: Final = struct.Struct(">II")

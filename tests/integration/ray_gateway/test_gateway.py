@@ -198,7 +198,7 @@ def test_artifacts_have_no_secret_file_and_follow_no_link_out_of_the_folder(hold
     script = "ln -s /etc outside; mkdir -p deep/er empty; echo >deep/er/out"
     holder.end_of(writing(holder, tmp_path, script, ("k*", "outside/*", "**/out", "empty")))
     with tarfile.open(tmp_path / ARCHIVE) as archive:
-        assert archive.getnames() == ["deep/er/out", "empty"]
+        assert sorted(archive.getnames()) == ["deep/er/out", "empty"]
 
 
 def test_a_low_disk_takes_the_artifacts_and_the_small_files(holder, tmp_path, monkeypatch):

@@ -11,7 +11,6 @@ import errno
 import os
 import signal
 import socket
-import stat
 import subprocess
 import tarfile
 import time
@@ -28,9 +27,9 @@ from actors.core.text.sizes import size_text
 from actors.folders.environments import moved_warnings
 from actors.runners.fork_server.failure import take_failure
 from actors.runners.job_supervisor.environment import base_environment
+from actors.runners.job_supervisor.output_copy import output_size
 from actors.runners.ray_gateway.wire import (
     INSTALLER,
-    NOT_A_FILE,
     PIECE_BYTES,
     STDERR,
     Broken,
@@ -238,18 +237,11 @@ class Attempt:
             if now >= min(timeout_at, idle_at):
                 cause = {"reason": "timeout" if now >= timeout_at else "idle_timeout"}
                 break
-            if self._output_bytes() > launch["output_bytes"]:
+            if output_size(self._home.output) > launch["output_bytes"]:
                 cause = {"reason": "killed", "kill_reason": "output"}
                 break
             await asyncio.sleep(min(timeout_at - now, idle_at - now, _OUTPUT_CHECK_S))
         self._stop(launch["kill_grace_s"], cause)
-
-    def _output_bytes(self) -> int:
-        try:
-            status = self._home.output.lstat()
-        except OSError:
-            return 0
-        return status.st_size if stat.S_ISREG(status.st_mode) else NOT_A_FILE
 
     # -- after it has ended
 
@@ -268,16 +260,10 @@ class Attempt:
 
     async def _send_output(self) -> int:
         """Return the output's size. An output that is too large isn't sent."""
-        size = self._output_bytes()
-        if not 0 < size <= self._launch["output_bytes"]:
-            return size
-        try:
-            file = self._home.output.open("rb")
-        except OSError:
-            return NOT_A_FILE
-        with file:
-            while piece := file.read(PIECE_BYTES):
-                await self._channel.send("output", piece)
+        if 0 < (size := output_size(self._home.output)) <= self._launch["output_bytes"]:
+            with self._home.output.open("rb") as file:
+                while piece := file.read(PIECE_BYTES):
+                    await self._channel.send("output", piece)
         return size
 
 

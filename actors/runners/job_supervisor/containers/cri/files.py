@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import stat
 import tarfile
 from collections.abc import Callable, Sequence
 from pathlib import Path, PurePosixPath
@@ -36,7 +35,7 @@ from actors.runners.job_supervisor.containers.engine import CopyError
 from actors.runners.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.runners.job_supervisor.containers.problems import CannotStartError
 from actors.runners.job_supervisor.containers.work import WORK, files_of, normal_path
-from actors.runners.job_supervisor.incoming import stand_in_output
+from actors.runners.job_supervisor.output_copy import output_size, stand_in_output
 
 _FILES: Final = "files"
 _OWN: Final = os.path.dirname(OUTPUT)  # noqa: PTH120 - a path in the container
@@ -134,16 +133,7 @@ def _refusal(what: str) -> CannotStartError:
 def fetch_output(disk: Path, path: Path, most: int) -> None:
     """Copy $JOBD_OUTPUT to a path, as `Handle.fetch_output` describes. Raises OSError."""
     source = disk / OUTPUT[1:]
-    try:
-        status = source.lstat()
-    except FileNotFoundError:
-        return
-    except PermissionError:
-        size_bytes = -1
-    else:
-        is_readable = stat.S_ISREG(status.st_mode) and os.access(source, os.R_OK)
-        size_bytes = status.st_size if is_readable else -1
-    if size_bytes and not stand_in_output(path, size_bytes, most):
+    if (size_bytes := output_size(source)) and not stand_in_output(path, size_bytes, most):
         shutil.copyfile(source, path, follow_symlinks=False)
 
 

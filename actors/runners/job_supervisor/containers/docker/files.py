@@ -27,7 +27,7 @@ from actors.folders.walking import is_folder
 from actors.runners.job_supervisor.containers.engine import CopyError
 from actors.runners.job_supervisor.containers.environment import INPUT, OUTPUT
 from actors.runners.job_supervisor.containers.placeholder import PLACEHOLDER, placeholder
-from actors.runners.job_supervisor.incoming import stand_in_output
+from actors.runners.job_supervisor.output_copy import NOT_A_FILE, stand_in_output
 
 _ANSWER_S: Final = 60.0
 _STAT: Final = "X-Docker-Container-Path-Stat"
@@ -179,6 +179,6 @@ def _unpack(pieces: Iterator[bytes], path: Path, most: int) -> None:
     archive = TarReader(io.BufferedReader(Pieces(pieces)))
     member = next(iter(archive), None)
     assert member is not None, "the engine found it"
-    if not stand_in_output(path, member.size if member.isreg() else -1, most):
+    if not stand_in_output(path, member.size if member.isreg() else NOT_A_FILE, most):
         with path.open("wb") as target:
             shutil.copyfileobj(archive, target)

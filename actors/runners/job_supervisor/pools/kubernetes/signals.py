@@ -15,6 +15,7 @@ from actors.core.supervisor.stop_plan import StopRequest, stop_plan
 from actors.runners.job_supervisor.pools.kubernetes.pod import Pod
 from actors.runners.job_supervisor.pools.kubernetes.script import stopping
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
+from actors.runners.job_supervisor.process_tree import family_of
 from actors.runners.job_supervisor.stop_scripts import LISTING, script_of, table_of
 
 _ADOPTER: Final = 1  # the process that gets a Pod's orphans
@@ -25,10 +26,8 @@ def plan_for(listing: bytes, number: int, grace_s: float, *, is_ctrl_c: bool = F
     first, _, rest = listing.partition(b"\n")
     if not first.isdigit():
         return None
-    rows = table_of(rest)
-    table = [row for row in rows if row.pid == int(first) or row.parent == _ADOPTER]
-    for parent in table:  # it grows meanwhile, but not by the hook or another visitor
-        table += [row for row in rows if row.parent == parent.pid]
+    # The hook and other visitors don't belong to the job.
+    table = family_of(table_of(rest), lambda row: row.pid == int(first) or row.parent == _ADOPTER)
     request = StopRequest(
         number, grace_s, int(first), is_container=True, is_pod=True, is_ctrl_c=is_ctrl_c
     )

@@ -31,13 +31,9 @@ from actors.folders.state_archive import StateFile, state_pieces
 from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES, OUTPUT_BYTES
 from actors.model.job_files import Changes
-from actors.runners.job_supervisor.incoming import (
-    incoming_artifacts,
-    scratch_file,
-    stand_in_output,
-    unmatched_in,
-)
+from actors.runners.job_supervisor.incoming import incoming_artifacts, scratch_file, unmatched_in
 from actors.runners.job_supervisor.link_contents import LinkContents
+from actors.runners.job_supervisor.output_copy import stand_in_output
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.runners.job_supervisor.pools.errors import RejectedError
 from actors.runners.job_supervisor.pools.kubernetes.directory import WORK

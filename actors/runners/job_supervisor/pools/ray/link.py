@@ -24,7 +24,8 @@ from actors.core.supervisor.launch import InPool
 from actors.errors import JobdError
 from actors.limits import OUTPUT_BYTES
 from actors.runners.job_supervisor.complaints import complain
-from actors.runners.job_supervisor.incoming import CannotStoreError, incoming, stand_in_output
+from actors.runners.job_supervisor.incoming import CannotStoreError, incoming
+from actors.runners.job_supervisor.output_copy import stand_in_output
 from actors.runners.job_supervisor.pools.copying import (
     BrokenCopyError,
     CopyError,
