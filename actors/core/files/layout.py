@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from actors.core.files.listing import FileEntry, check_entries, select
 from actors.core.files.patterns import names_of
+from actors.core.files.taking import take
 from actors.core.files.volumes import linked_volumes
 from actors.errors import InvalidInput, NotFound
 from actors.model.job_files import FileSource
@@ -88,7 +89,7 @@ def _with_their_artifacts(parts: list[Part]) -> Iterator[Part]:
     """Leave out the jobs of a sub-run that lack an artifact. Raises NotFound if all of them do."""
     for (step, artifact, _), group in groupby(parts, _wanted):
         same = list(group)
-        if step and not (same := [e for e in same if select(e[1], "/".join(names_of(artifact)))]):
+        if step and not (same := [e for e in same if take(e[1], "/".join(names_of(artifact)))]):
             raise NotFound(f"the artifacts of the step {step} contain no {artifact}")
         yield from same
 
@@ -101,7 +102,7 @@ def _placed(source: FileSource, entries: list[FileEntry]) -> list[FileEntry]:
     """Return the entries that a source takes from its set, at their paths below its target."""
     # The set of a URL has only the downloaded file or folder, which is its first entry.
     path = entries[0].path if source.url else "/".join(names_of(source.artifact))
-    found = select(entries, path)
+    found = take(entries, path)
     if path and not found:
         raise NotFound(f"the artifacts of job {source.job} contain no {source.artifact}")
     if not source.target:

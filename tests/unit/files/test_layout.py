@@ -4,6 +4,7 @@ from contextlib import nullcontext
 
 import pytest
 
+from actors import limits
 from actors.core.files.layout import lay_out, leaving_room
 from actors.core.files.links import Links
 from actors.core.files.listing import FileEntry
@@ -12,7 +13,7 @@ from actors.core.files.patterns import Patterns
 from actors.core.files.sending import Sending, sources_of
 from actors.core.files.workspace_update import Visit
 from actors.core.python.variables import ARGUMENT_FILES
-from actors.errors import InvalidInput, NotFound
+from actors.errors import InvalidInput, NotFound, TooLarge
 from actors.model.job_files import FileSource, Upload
 from tests.support.tables import table
 from tests.unit.retention.records import JOB, OTHER, OTHER_SET, SET, spec
@@ -49,13 +50,53 @@ def test_where_the_files_of_a_source_appear(source, paths, placed):
     assert lay_out([(FileSource(**source), tree(paths))]) == tree(placed)
 
 
+@table(
+    {
+        "a link to a file": ("m/last", "m/e m/last>e", "m/ m/last"),
+        "a chain of links": ("best", "best>last e last>e", "best"),
+        "a link to a folder": ("new", "3/ 3.txt 3/l>w 3/w new>3", "new/ new/l>w new/w"),
+        "a path through a link": ("new/w", "3/v 3/w new>3", "new/ new/w"),
+        "a link to the top": ("all", "all>. w", "all/ all/all>. all/w"),
+        "links inside": (
+            "m",
+            "m/a>b m/b>d/w m/d/up>.. m/d/w",
+            "m/ m/a>b m/b>d/w m/d/ m/d/up>.. m/d/w",
+        ),
+        "links outside": ("m", "d/w m/a>b m/b>../d/w m/d>../d", "m/ m/a>b m/b m/d/ m/d/w"),
+        "links in a link's contents": ("m", "d/l>../w m/d>../d w", "m/ m/d/ m/d/l"),
+        "a link that comes back": ("m", "l>m/w m/d/a>../../l m/w", "m/ m/d/ m/d/a>../w m/w"),
+        "a loop of folders": ("m", "a/b>../b b/a>../a m/a>../a", "m/ m/a/ m/a/b/ m/a/b/a>.."),
+        "a link to a folder around it": ("m", "m/top>.. w", "m/ m/top>.."),
+        "links that were broken": ("m", "d/l>../x m/d>../d m/l>../x", "m/ m/l>../x"),
+    }
+)
+def test_a_part_of_the_artifacts_has_the_contents_of_links_that_leave_it(artifact, paths, placed):
+    assert lay_out([(FileSource(artifact=artifact), tree(paths))]) == tree(placed)
+
+
+def test_links_still_work_at_another_target():
+    parts = [(FileSource(artifact="a/m", target="in"), tree("a/m/l>../m/w a/m/v>../../v a/m/w v"))]
+    assert lay_out(parts) == tree("in/ in/l>w in/v in/w")
+    assert lay_out([(FileSource(artifact="l", target="in/"), tree("l>w w"))]) == tree("in/ in/l")
+
+
+def test_links_cannot_multiply_beyond_the_limits_of_a_set(monkeypatch):
+    monkeypatch.setattr(limits, "FILE_SET_ENTRIES", 200)
+    doubling = " ".join(f"{n}/a>../{n + 1} {n}/b>../{n + 1}" for n in range(10, 60))
+    with pytest.raises(TooLarge, match="FILE_SET_ENTRIES"):
+        lay_out([(FileSource(artifact="10"), tree(f"{doubling} 60/w"))])
+
+
 def test_an_artifact_must_come_from_its_job_or_from_any_job_of_its_step():
     of_job, of_step = FileSource(job="j", artifact="m"), FileSource(step="s", artifact="m")
     assert lay_out([(of_step, tree("log")), (of_step, tree(RESULTS))]) == tree("m/ m/w")
     with pytest.raises(NotFound, match="the step s contain no m"):
         lay_out([(of_step, tree("log"))])
-    with pytest.raises(NotFound, match="job j contain no m"):
-        lay_out([(of_job, tree("log"))])
+    for paths in ("log", "m>gone", "l>m m>l"):
+        with pytest.raises(NotFound, match="job j contain no m"):
+            lay_out([(of_job, tree(paths))])
+    through_link = FileSource(step="s", artifact="l/w")
+    assert lay_out([(through_link, tree("l>m m/w"))]) == tree("l/ l/w")
 
 
 VOLUME = {"volumes": [{"source": "hf", "target": "a/data"}]}
