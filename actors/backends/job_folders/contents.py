@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import posixpath
 import tarfile
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
+from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
@@ -48,7 +50,7 @@ from actors.folders.known_digests import KnownDigests
 from actors.folders.packing import Packed, Progress, Store, dangling_links, pack
 from actors.folders.removing import remove_tree
 from actors.folders.tar_reader import Readable, TarReader
-from actors.folders.walking import Skipped, is_folder
+from actors.folders.walking import Found, Skipped, is_folder
 from actors.model.leftovers import SkippedCache
 from actors.model.notice import Notice
 from actors.system.replace_file import replace_file
@@ -199,8 +201,8 @@ class FolderContents:
             find = artifacts_in if selection.is_artifacts else matching_files
             place = place.parent.resolve() / place.name
             for found in find(place, patterns, unreadable, check):
-                stamp, origin = stamp_of(found.stat), found.source.removeprefix(f"{place}/")
-                if not is_folder(found.stat) and sent.find(origin, stamp) is None:
+                if not is_folder(found.stat) and _is_written(found, place, sent):
+                    stamp = stamp_of(found.stat)
                     yield WrittenFile(found.path, stamp.size_bytes, stamp.modified_ns)
             yield from (WrittenFile(each.path, 0, 0) for each in unreadable)
 
@@ -264,6 +266,19 @@ def _pack_changes(
     with suppress(OSError):  # the next run then reads the files again
         replace_file(known.file, known.encoded(with_others=True))
     return packed
+
+
+def _is_written(found: Found, top: Path, sent: SentFiles) -> bool:
+    """Return whether a job has written a file, or the link whose place that file takes."""
+    origin = found.source.removeprefix(f"{top}/")
+    if sent.find(origin, stamp_of(found.stat)) is None:
+        return True
+    if origin == found.path:
+        return False
+    for path in accumulate(names_of(found.path), posixpath.join):
+        if not is_folder(status := (top / path).lstat()):  # so this is that link
+            return sent.find(path, stamp_of(status)) is None
+    return False
 
 
 def _written_in_archive(

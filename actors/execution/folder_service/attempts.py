@@ -349,8 +349,7 @@ class AttemptFolders:
         """Return whether an attempt, or one that it continues, may have written an artifact."""
         assert spec.artifacts is not None, "only such a job has artifacts"
         paths = all_as_collected(spec.artifacts.paths)
-        # A file without a size may be a link to a sent file.
-        if any(map(Patterns(paths).covers, (file.path for file in seen if file.size_bytes))):
+        if any(map(Patterns(paths).covers, (file.path for file in seen))):
             return True
         folders = [attempt] if spec.checkpoint is None else [attempt, self.job_folder_of(attempt)]
         files = self._search(*(Selection(folder, paths, is_artifacts=True) for folder in folders))

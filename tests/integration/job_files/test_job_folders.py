@@ -4,12 +4,13 @@ from typing import ClassVar
 
 import pytest
 
-from tests.integration.job_files.conftest import kept_files, succeeded, work_directories
+from tests.integration.job_files.conftest import artifacts, kept_files, succeeded, work_directories
 from tests.integration.job_files.folder_scenarios import (
     RAW,
     RESUMABLE,
     WAITS,
     FolderScenarios,
+    hold,
     left,
     log_of,
 )
@@ -32,6 +33,16 @@ class TestCommands(FolderScenarios):
     @pytest.mark.parametrize("is_cancelled", [False, True])
     def test_a_short_job_keeps_the_files_of_its_temporary_directory(self, node, is_cancelled):
         self.check_quick_folder(node, is_cancelled)
+
+    def test_a_link_to_a_sent_file_outlasts_an_interruption(self, node):
+        script = f"""case $JOBD_ATTEMPT in
+        1) echo early >best; ln -s base first; {WAITS};;
+        2) ln -s base best;;
+        esac"""
+        spec = self.code(node, {"base": b"sent\n"}) | {"artifacts": ["first", "best"]}
+        hold(node, job_id := self.submit(node, script, checkpoint={}, **spec))
+        node.call("POST", f"/jobs/{job_id}/release")
+        assert artifacts(node, succeeded(node, job_id)) == {"first": b"sent\n", "best": b"sent\n"}
 
     def test_a_users_own_directory_is_resumed_and_never_freed(self, node, tmp_path):
         spec = {"checkpoint": RESUMABLE, "cwd": str(tmp_path)}

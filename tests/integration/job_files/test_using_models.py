@@ -216,6 +216,24 @@ def test_the_previous_model_does_not_pass_for_that_of_a_failure(jobctl):
     assert "wrote none of its artifacts" in evaluated.err
 
 
+def test_a_job_that_takes_a_link_from_another_gets_its_contents(jobctl):
+    train = "mkdir -p m/3; echo E >m/e; echo W >m/3/w; ln -s e m/last; ln -s 3 m/latest"
+    jobctl("run", "--name=linking", "--get=m/", train, code=0)
+    taken = ("--from-job=linking:m/last", "--from-job=linking:m/latest/w")
+    assert jobctl("run", *taken, "cat m/last m/latest/w", code=0).text == "E\nW\n"
+
+
+def test_a_link_to_a_sent_file_is_a_result_only_of_the_job_that_makes_it(jobctl, tmp_path):
+    write(tmp_path, {"config": "C", "data/a": "A"})
+    for name in ("config", "data"):
+        run = ("run", "--send=.", f"--get=out-{name}/")
+        made = jobctl(*run, f"mkdir out-{name}; ln -s ../{name} out-{name}/link", code=0)
+        assert "[unwritten_artifacts]" not in made.err
+        (tmp_path / f"sent-{name}").symlink_to(name)
+        sent = jobctl("run", "--send=.", f"--get=sent-{name}", "true", code=0)
+        assert "[unwritten_artifacts]" in sent.err
+
+
 def test_a_job_that_would_get_no_file_from_another_is_refused(node, jobctl):
     source = jobctl("run", "-d", "--get=w", "false", code=0).text.strip()
     node.ended(source)

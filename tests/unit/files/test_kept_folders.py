@@ -241,8 +241,8 @@ async def test_a_cache_is_no_reason_to_keep_a_folder(tmp_path, others, stays):
     [
         ("echo 1 >out", ()),
         ("touch out", ()),
-        ("ln -s sent out", (UNWRITTEN,)),
-        ("ln -s sent out; echo 1 >other", (UNWRITTEN,)),
+        ("ln -s sent out", ()),
+        ("ln -s sent other", (UNWRITTEN,)),
     ],
 )
 @on_loop
