@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import posixpath
 import tarfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import BinaryIO, NamedTuple
 
 from actors import limits
@@ -21,6 +21,9 @@ from actors.folders.archives import TAR_END, member_pieces
 from actors.folders.collecting import stand_in
 from actors.folders.tar_reader import Readable, TarReader
 from actors.runners.job_supervisor.incoming import members_from
+
+# Given an archive's sizes and times by absolute path, returns the paths that the user will have.
+AtHome = Callable[[Mapping[str, tuple[int, float]]], Iterable[str]]
 
 
 class _Link(NamedTuple):
@@ -35,21 +38,28 @@ class LinkContents:
     Call `append` until there are no `roots`. The archive then lacks its end. Raises OSError.
     """
 
-    def __init__(self, archive: BinaryIO, start: int, top: str, patterns: Patterns) -> None:
+    def __init__(
+        self, archive: BinaryIO, start: int, top: str, patterns: Patterns, at_home: AtHome = iter
+    ) -> None:
         self._archive, self._patterns = archive, patterns
         self._top = "/".join(names_of(top))
         self._links = KnownLinks(self._top)
         self._wanted: dict[Reach, list[_Link]] = {}
         self._filled: set[str] = set()  # the names of the links whose contents have begun
         self._entries_left, self._bytes_left = limits.FILE_SET_ENTRIES, limits.FILE_SET_BYTES
+        stamps, targets = {}, self._links.targets
         for member in members_from(archive, start):
             self._take_room(member)
+            path = self._path_of(member.name)
+            stamps[f"/{path}"] = member.size, int(member.mtime)
             if member.issym():
-                self._links.targets[self._path_of(member.name)] = member.linkname
+                targets[path] = member.linkname
         archive.truncate()
-        self._links.see(self._links.targets)
-        for path, text in self._links.targets.items():
-            self._begin(_Link(self._name_of(path), path), text)
+        self._links.see(targets)
+        self._present = {path[1:] for path in at_home(stamps)} if targets else set()
+        self._present |= folders_of(self._present)
+        for path in filter(self._present.__contains__, targets):
+            self._begin(_Link(self._name_of(path), path), targets[path])
 
     @property
     def roots(self) -> set[str]:
@@ -109,15 +119,17 @@ class LinkContents:
         is_absolute = posixpath.isabs(given)
         text = posixpath.relpath(named, folder) if is_absolute and "/.." not in given else given
         reach = self._links.reach(link.path)
-        is_whole = named[1:] in self._links.targets or (
-            reach is not None
-            and (self._patterns.covers(self._name_of(reach.path)) or reach.encloses(link.path))
+        is_whole = (named[1:] in self._links.targets and self._is_artifact(named[1:])) or (
+            reach is not None and (self._is_artifact(reach.path) or reach.encloses(link.path))
         )
         if is_whole and stays_inside(link.name, text):
             if is_absolute:
                 self._write_header(link.name, tarfile.SYMTYPE, text)
         elif self._top or not is_absolute:  # a whole container isn't the job's directory
             self._want(link)
+
+    def _is_artifact(self, path: str) -> bool:
+        return path in self._present and self._patterns.covers(self._name_of(path))
 
     def _want(self, link: _Link, missing: Reach | None = None) -> None:
         """Ask for a link's target, unless that is outside, missing or a folder around it."""

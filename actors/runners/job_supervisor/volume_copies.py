@@ -68,6 +68,10 @@ class VolumeCopies:
         caches = Caches((path[1:] for path in written), own=(volume.path, *self.sent))
         return [path for path, cache in caches.sort(written, lambda path: path[1:]) if not cache]
 
+    def at_home(self, volume: Changes, stamps: Mapping[str, tuple[int, float]]) -> list[str]:
+        """Return the files that the user's folder will have: the results, and what was sent."""
+        return [*self.candidates(volume, stamps), *self.sent]
+
     def take_matches(
         self, patterns: Iterable[str], start: str, stamps: Mapping[str, tuple[int, int]]
     ) -> list[str]:

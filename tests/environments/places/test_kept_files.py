@@ -173,6 +173,36 @@ def test_artifacts_may_include_files_of_the_image(place_name, place, pattern, fr
     assert readable(tmp_path).get(from_image) == TRAIN
 
 
+@pytest.mark.parametrize(
+    ("flags", "line"),
+    [
+        ("--cwd /app --get *.[ns]*", "ln -s train.sh model.new"),
+        (
+            "-v ./out:/out",
+            "mkdir /out/.cache; cd /out; echo >.cache/CACHEDIR.TAG; cp /app/train.sh .cache/w; "
+            "ln -s .cache/w model.new",
+        ),
+    ],
+    ids=["unwritten", "cached"],
+)
+def test_a_link_to_a_match_that_stays_behind_gets_its_contents(
+    place_name, place, flags, line, tmp_path
+):
+    only_in(place_name, "docker", "pod")
+    made(tmp_path / "out")
+    flags = [*place.flags(""), "--image", "app:test", *flags.split()]
+    Laptop(place.node, tmp_path)("run", *flags, "--", "sh", "-ec", line, code=0)
+    assert [each.read_text() for each in tmp_path.rglob("model.new")] == [TRAIN]
+
+
+def test_a_link_whose_contents_are_lost_is_no_result(place_name, place, tmp_path):
+    only_in(place_name, "node", "docker", "pod", "ray")
+    flags = [*place.flags(""), *(["--image", "tools:test"] if place.image else [])]
+    line = ["sh", "-c", "ln -s /bin/sh model; ln -s missing last"]
+    done = Laptop(place.node, tmp_path)("run", *flags, "--get=model", "--get=last", "--", *line)
+    assert done.code and "no artifact matches model" in done.err, done.err
+
+
 def test_a_container_keeps_no_system_files(place_name, place, tmp_path):
     only_in(place_name, *CONTAINERS)
     line = 'mkdir -p "$HOME/.cache"; echo | tee "$HOME/.cache/x" /tmp/kept /etc/x; sh train.sh'

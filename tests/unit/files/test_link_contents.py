@@ -19,17 +19,12 @@ from actors.core.supervisor.launch import Work
 from actors.folders.archives import TAR_END, pack_tar, skipped_in_archive
 from actors.folders.tar_reader import TarReader
 from actors.runners.job_supervisor.link_contents import LinkContents
-from actors.runners.job_supervisor.pools.kubernetes.pod import (
-    WRITTEN_FILES_ANNOTATION,
-    Metadata,
-    Pod,
-)
 from actors.runners.job_supervisor.pools.kubernetes.sidecar import Sidecars
 from actors.runners.job_supervisor.pools.kubernetes.transfers import Transfers
 from actors.runners.ray_gateway.worker import archives as ray_archives
 from tests.environments.kubernetes.holder import launch_of
 from tests.unit.files.collected import pack_folder, write
-from tests.unit.kubernetes.pod_exec import LocalExec
+from tests.unit.kubernetes.pod_exec import FINISHED, LocalExec
 
 WORK = "/jobd/work"
 FOLDERS = ("out", "out/in", "a", "a/b", "c")
@@ -67,8 +62,7 @@ class Job:
         (self.directory / ENTRIES).write_bytes(msgspec.msgpack.encode([]))
         fields = {"chunks": "", "has_volume": True, "first_folder": "", "artifacts": ("out",)}
         launch = launch_of("", work=Work(directory=str(self.directory), **fields))
-        pod = Pod(Metadata("its-pod", annotations={WRITTEN_FILES_ANNOTATION: "true"}))
-        transfers = Transfers(Sidecars(LocalExec(self.directory)), pod)
+        transfers = Transfers(Sidecars(LocalExec(self.directory)), FINISHED)
         asyncio.run(transfers.fetch_artifacts(launch))
         return self.unpacked((self.directory / ARCHIVE).read_bytes())
 
@@ -142,6 +136,12 @@ def test_a_link_among_the_artifacts_stays_a_link(tmp_path, place):
     packed = getattr(Job(tmp_path, links | others), place)()
     kept = {each.path: Path(each.target) for each in packed.entries if each.target}
     assert (kept, named(packed)) == (links | {"out/best": Path("in")}, [])
+
+
+@pytest.mark.parametrize("place", ["in_container", "in_pod"])
+def test_a_link_that_a_set_cannot_have_gets_the_contents_of_an_artifact(tmp_path, place):
+    job = Job(tmp_path, {"out/w": "w", "out/dots": Path("in/../w")})
+    assert job.readable(getattr(job, place)(), ["out/dots"]) == {"out/dots": "w"}
 
 
 def test_only_a_relative_link_leads_into_the_rest_of_an_image(tmp_path):

@@ -24,7 +24,7 @@ from actors.model.cache import Cache
 from actors.model.codec import SCHEMA, encode
 from actors.model.file_set import FileSet
 from actors.model.job import Output
-from actors.model.job_files import ArtifactRecord, Artifacts, FileSource, Upload
+from actors.model.job_files import ArtifactRecord, Artifacts, Changes, FileSource, Upload
 from actors.model.level import Level
 from actors.model.spec import JobSpec
 from jobd.cli.jobs.job_ending import Arrival, _warnings
@@ -37,6 +37,7 @@ from tests.unit.jobs.given import NODE, Given
 OPTIONAL = {"ignore": ("unmatched_artifacts",)}
 OUT = Artifacts(("out",))
 BUCKET = Artifacts(("out",), uploads=(Upload("out", "s3://bucket/"),))
+VOLUME = Artifacts(("out",), changes=(Changes("/app", "."),))
 FOLDER, FILE, LINK = FileEntry("out", "directory"), FileEntry("out/a"), FileEntry("out", "link")
 
 
@@ -58,7 +59,10 @@ def given():
         "a sent file, since a formatter may be idle": (OUT, [FILE], [], ["out/a"], True),
         "an empty folder that the job was given": (OUT, [FOLDER], [], ["out"], False),
         "an empty folder of its own": (OUT, [FOLDER], [], [], True),
-        "a skipped file has its own warning": (OUT, [], ["out"], [], True),
+        "a file that couldn't be kept": (OUT, [], ["out"], [], False),
+        "a broken link": (OUT, [LINK], ["out"], [], False),
+        "a link that may lead to a sent file of a volume": (VOLUME, [LINK], ["out"], [], True),
+        "one of two files": (OUT, [FILE], ["out/b"], [], True),
         "an absolute path": (Artifacts(("/app/out",)), [FILE], [], [], True),
         "a file for a bucket": (BUCKET, [FILE], [], [], True),
         "a folder for a bucket": (BUCKET, [FOLDER], [], [], False),

@@ -8,6 +8,7 @@ from actors.folders.archives import TAR_END, tar_header
 from actors.runners.job_supervisor.pools.kubernetes.pod import (
     JOB,
     SIDECAR,
+    WRITTEN_FILES_ANNOTATION,
     ContainerStatus,
     Metadata,
     Phase,
@@ -22,7 +23,8 @@ CONTAINERS = (
     ContainerStatus(JOB, State(terminated=Phase())),
     ContainerStatus(SIDECAR, State(running=Phase())),
 )
-FINISHED = Pod(Metadata("its-pod"), status=Status(container_statuses=CONTAINERS))
+METADATA = Metadata("its-pod", annotations={WRITTEN_FILES_ANNOTATION: "true"})
+FINISHED = Pod(METADATA, status=Status(container_statuses=CONTAINERS))
 
 
 class Exec:

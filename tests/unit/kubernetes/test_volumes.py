@@ -34,6 +34,7 @@ class Job:
         self.directory, self.root = top, top / ROOT
         files = "app/model/w", "app/code"
         write(self.root, dict.fromkeys(files, b"sent"))
+        (self.root / "jobd").mkdir()
         for path in files:
             os.utime(self.root / path, ns=(SENT_NS, SENT_NS))
         entries = [FileEntry(path, "file", 4, modified_ns=SENT_NS) for path in files]
@@ -81,6 +82,15 @@ def test_only_the_changes_come_home(job):
     unread = {"out/two\nlines": stand_in("").type}
     changes = {"out/a b*": b"job", "out/code": b"edit", "out/best": "model"}
     assert job.end(changes=(("/app", "out"),)) == (False, changes | unread)
+
+
+def test_a_link_into_a_cache_gets_its_contents_and_the_cache_stays_behind(job):
+    hub, blob = "app/hf/models--a--b", "0" * 40
+    write(job.root, {"app/hf/CACHEDIR.TAG": b"", f"{hub}/blobs/{blob}": b"weights"})
+    (job.root / hub / "snapshots" / blob).mkdir(parents=True)
+    (job.root / hub / "snapshots" / blob / "w").symlink_to(f"../../blobs/{blob}")
+    (job.root / "app/base").symlink_to(f"hf/models--a--b/snapshots/{blob}")
+    assert job.end() == (False, {"base/w": b"weights"})
 
 
 @pytest.mark.parametrize("volume", [("/app", "."), ("/app/model", "model"), ("/app", "src")])

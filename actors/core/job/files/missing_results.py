@@ -32,11 +32,13 @@ def unmatched_patterns(
     """Yield the patterns without a result. The job began with the `given` paths.
 
     An empty folder is a result only if the job has created it, and a bucket takes only files.
+    A broken link is among the `skipped` paths, but in a relative volume it may lead to a sent file.
     """
     uploaded = {upload.path for upload in artifacts.uploads}
     files = [entry.path for entry in entries if entry.kind == "file"]
-    results = [e.path for e in entries if e.kind != "directory" or e.path not in given]
-    results += skipped
+    lost = set() if artifacts.changes else set(skipped)
+    kept = (each for each in entries if each.path not in lost)
+    results = [e.path for e in kept if e.kind != "directory" or e.path not in given]
     for pattern in artifacts.paths:
         if Patterns([as_collected(pattern)]).unmatched(files if pattern in uploaded else results):
             yield pattern

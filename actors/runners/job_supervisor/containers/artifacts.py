@@ -9,6 +9,7 @@ import glob
 import posixpath
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import filterfalse
 from pathlib import Path
 from typing import BinaryIO
@@ -96,7 +97,7 @@ class ContainerFiles:
         """Append what the job has written in the copies of relative volumes."""
         volumes = self._volumes
         for copy in volumes.copies:
-            search = self._search_for(copy)
+            search = self._search_for(copy)._replace(at_home=partial(volumes.at_home, copy))
             # Only the whole list of the written files tells which of them are caches.
             with scratch_file(self._work) as found:
                 self._handle.copy_artifacts(search, found)

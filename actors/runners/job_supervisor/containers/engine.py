@@ -24,6 +24,7 @@ from actors.core.supervisor.supervisor_protocol import Exec
 from actors.core.text.dockerfile import Dockerfile
 from actors.errors import JobdError
 from actors.model.notice import Notice
+from actors.runners.job_supervisor.link_contents import AtHome
 
 OWNER_LABEL: Final = "jobd.owner"
 HOME_LABEL: Final = "jobd.home"
@@ -106,6 +107,7 @@ class Search(NamedTuple):
     written: Written | None = None  # with this, only the files that the job wrote are taken
     takes_unwritten: bool = False  # despite `written`
     into: str = ""  # a folder that goes before their paths
+    at_home: AtHome = iter  # if only a part of the archive will reach the user
 
 
 class Contents(Protocol):

@@ -224,7 +224,7 @@ class Matches:
         yield from member_pieces(member, source)
 
     def _add_link_contents(self, file: BinaryIO, offset: int) -> None:
-        links = LinkContents(file, offset, self._base, self._search.patterns)
+        links = LinkContents(file, offset, self._base, self._search.patterns, self._search.at_home)
         while links.roots:
             root = "" if self.roots == [""] else links.common_root
             while root and not self._is_real(root):

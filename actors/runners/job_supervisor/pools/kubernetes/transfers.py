@@ -32,7 +32,7 @@ from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES, OUTPUT_BYTES
 from actors.model.job_files import Changes
 from actors.runners.job_supervisor.incoming import incoming_artifacts, scratch_file, unmatched_in
-from actors.runners.job_supervisor.link_contents import LinkContents
+from actors.runners.job_supervisor.link_contents import AtHome, LinkContents
 from actors.runners.job_supervisor.output_copy import stand_in_output
 from actors.runners.job_supervisor.pools.copying import BrokenCopyError, CopyError, repeated
 from actors.runners.job_supervisor.pools.errors import RejectedError
@@ -79,6 +79,7 @@ class _Folder(NamedTuple):
 
     path: str
     is_outside: bool = False
+    at_home: AtHome = iter
 
     @property
     def top(self) -> str:
@@ -178,9 +179,9 @@ class Transfers:
         self, work: Work, archive: BinaryIO, names: list[str], folder: _Folder, globs: Iterable[str]
     ) -> None:
         """Add the matches in a folder, and the contents of the links among them."""
-        start = archive.seek(0, os.SEEK_END)
+        found_at = archive, archive.seek(0, os.SEEK_END), folder.path
         await self._append(names, archive, folder.top)
-        links = await asyncio.to_thread(LinkContents, archive, start, folder.path, Patterns(globs))
+        links = await asyncio.to_thread(LinkContents, *found_at, Patterns(globs), folder.at_home)
         while links.roots and self._pod.lists_written_files:
             # A longer path might lead through a link.
             files = await self._look_at(folder, links.common_root.partition("/")[0])
@@ -203,7 +204,8 @@ class Transfers:
         stamps = await self._look_at(_Folder(copy.path))
         names = [path[1:] for path in await asyncio.to_thread(volumes.candidates, copy, stamps)]
         with scratch_file(work) as found:
-            await self._append_matches(work, found, names, _Folder("/"), [glob.escape(copy.path)])
+            root = _Folder("/", at_home=partial(volumes.at_home, copy))
+            await self._append_matches(work, found, names, root, [glob.escape(copy.path)])
             found.write(TAR_END)
             await asyncio.to_thread(volumes.append, copy, found, "/", archive)
         return stamps
