@@ -86,7 +86,7 @@ def test_a_closed_container_costs_only_the_files_outside_the_folder(locked_out, 
     end = run(locked_out, "", container=changes_user(line), ignore=("files_left_in_pool",))
     assert end.code == 0, locked_out.logs
     assert kept(locked_out) == {"model"}
-    assert "lacks any files outside /jobd/work" in locked_out.notes[KEY][0]
+    assert "hasn't reached any files outside /jobd/work" in locked_out.notes[KEY][0]
 
 
 @pytest.mark.parametrize(
@@ -104,6 +104,17 @@ def test_a_job_is_stopped_if_its_files_are_out_of_reach(
     assert artifact or kept(locked_out) == {"model"}
 
 
+@pytest.mark.parametrize("seconds", [1, 3])
+def test_a_closed_job_that_ends_before_its_stop_names_its_loss(locked_out, changes_user, seconds):
+    end = run(locked_out, "", container=changes_user(f"echo >/data/lost; sleep {seconds}"))
+    assert "outside /jobd/work" in f"{end.detail} {locked_out.notes[KEY]}"
+
+
+def test_a_costly_job_that_ends_at_once_is_not_taken_for_closed(holder):
+    end = run(holder, "", container={"entrypoint": ("true",), "command": None})
+    assert (end.code, holder.notes[KEY]) == (0, [])
+
+
 def test_a_stopped_job_returns_its_folder_and_is_not_retried(cluster, changes_user, tmp_path):
     section = cluster.section(pod_template=LOCKED_OUT)
     line = "cd /jobd/work; echo | tee model other; trap 'exit 0' TERM; sleep 300 & wait"
@@ -114,6 +125,7 @@ def test_a_stopped_job_returns_its_folder_and_is_not_retried(cluster, changes_us
         assert (job["state"], job["reason"], job["attempt"]) == ("failed", "artifacts", 1)
         assert "outside /jobd/work would be lost" in done.err
         assert "model" in artifacts(node, job["id"]) and "other" in kept_files(node, job["id"])
+        assert done.err.count("shell: exec PROGRAM") == 1
 
 
 def test_a_quick_job_may_have_a_closed_container(locked_out, changes_user):

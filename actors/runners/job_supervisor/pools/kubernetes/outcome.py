@@ -31,10 +31,13 @@ from actors.runners.job_supervisor.pools.kubernetes.pod import (
 from actors.runners.job_supervisor.pools.port import FILES_LEFT, End
 
 _KILLED: Final = "killed "  # before the reason, in the cause that the sidecar keeps
+SHELL_REMEDY: Final = (
+    "start it through a shell, which waits for the sidecar: write `shell: exec PROGRAM`, or give "
+    "jobctl `'exec PROGRAM'` without `--`"
+)
 _CLOSED: Final = (
     f"the job's files outside {WORK} would be lost, because its sidecar may not read its "
-    "container; start it with `sh -c 'exec PROGRAM'`, which waits for the sidecar, or write only "
-    f"in {WORK} and add `ignore: [{FILES_LEFT}]`"
+    f"container; {SHELL_REMEDY}; or write only in {WORK}, and add `ignore: [{FILES_LEFT}]`"
 )
 _SIGNALLED: Final = 128
 _SIGNALS: Final = frozenset(signal.Signals)

@@ -30,15 +30,13 @@ from actors.runners.job_supervisor.pools.held_state import (
     room_for_other_files,
 )
 from actors.runners.job_supervisor.pools.kubernetes.directory import WORK, directory_of
+from actors.runners.job_supervisor.pools.kubernetes.outcome import SHELL_REMEDY
 from actors.runners.job_supervisor.pools.kubernetes.script import ROOT, secret_targets
 from actors.runners.job_supervisor.pools.kubernetes.transfers import Collected, Transfers, name_of
 from actors.runners.job_supervisor.pools.port import End, Handover, left_behind
 
 _HOME: Final = "/jobd/home"
-_UNREACHED: Final = (
-    f"the job's folder lacks any files outside {WORK}, because its sidecar hasn't reached its "
-    "container; start it with `sh -c 'exec PROGRAM'`, which waits for the sidecar"
-)
+_UNREACHED: Final = f"its sidecar hasn't reached any files outside {WORK}; {SHELL_REMEDY}"
 
 
 def state_for_pod(handover: Handover) -> list[StateFile]:

@@ -78,6 +78,10 @@ runs() { # PID
     read -r stat 2>/dev/null <"/proc/$1/stat" && set -- ${stat##*) } && [ "$1" != Z ]
 }
 
+has_begun() { # PID: whether the runtime has replaced itself with the job's program
+    read -r stat <"/proc/$1/stat" && set -- ${stat##*) } && [ $(($7 & 64)) = 0 ]
+} 2>/dev/null
+
 is_listed() { # PID: whether it runs in the job's container
     grep -qs ' /jobd ' "/proc/$1/mountinfo"
 }
@@ -247,8 +251,8 @@ leave_log() { # SHORT_BYTES
 
 # Exit code 0 says that there is nothing to fetch, and frees the Pod's resources without JobD.
 guard() { # ENTER_BY_S STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT_BYTES]
-    enter_by_s=$1 costly_s=$3 poll_s=1 tries=10 && shift
-    [ "$enter_by_s" != 0 ] || poll_s=0.02 tries=500
+    enter_by_s=$1 costly_s=$3 poll_s=1 refusals=0 && shift
+    [ "$enter_by_s" != 0 ] || poll_s=0.02
     # shellcheck disable=SC2064 # the trap needs this function's arguments
     trap "outlast_job $4 $5 $7" TERM
     job=$(first_process) && enter # a shell waits for `record`, so it can't end before this
@@ -258,11 +262,12 @@ guard() { # ENTER_BY_S STAYS COSTLY_S TIMEOUT_S SIGNAL GRACE_S [KEPT_BYTES SHORT
     fi
     until [ "$job" ] || job=$(first_process); do pause $poll_s; done
     until [ -e $TOP/entered ] || enter || ! runs "$job"; do
-        [ $((tries -= 1)) -gt 0 ] && sleep 0.01 && continue
-        echo >$TOP/start
+        has_begun "$job" && refusals=$((refusals + 1)) # `gosu` closes it for a moment
+        [ $refusals -lt 100 ] && sleep 0.01 && continue
         [ -z "$enter_by_s" ] || { sleep "$enter_by_s"; stop unreadable "$4" "$5"; } &
         break
     done
+    [ -e $TOP/entered ] || [ $refusals -lt 5 ] || echo >$TOP/start
     [ -z "$3" ] || { sleep "$3"; stop timeout "$4" "$5"; } &
     while runs "$job"; do pause 1; done
     if [ -z "$6" ] || leave_log "$7"; then
@@ -310,8 +315,8 @@ is_costly() {
     [ "$costly_s" ] && [ $(($(date +%s) - $(stat -c %Y $TOP/sent))) -ge "$costly_s" ]
 }
 
-has_costly_files() {
-    is_costly && [ "$(written | grep -c '//$')" != 0 ]
+has_costly_files() { # or a closed container
+    is_costly && [ "$(written | grep -cE '(^|//)$')" != 0 ]
 }
 
 pause() { # SECONDS: unlike a plain `sleep`, it lets a trap run
@@ -391,7 +396,7 @@ pack() { # BYTES FOLDER [OPTION]: the size of the names on stdin, one a line, an
 # Begins with the job's first directory, or with an empty line if its container is closed to JobD.
 # shellcheck disable=SC2120 # JobD calls it with the argument
 written() { # [HAS_ENDED]
-    cat $TOP/start 2>/dev/null
+    grep -qsx unreadable $TOP/cause || cat $TOP/start 2>/dev/null # such a stop has told of it
     cd $ROOT/jobd || exit 3
     [ -z "$1" ] || chmod -R u+rX work 2>/dev/null
     stamps work | pick '!($0 in listed)' $TOP/sent
