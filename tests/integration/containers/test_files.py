@@ -75,9 +75,10 @@ def test_a_link_to_a_file_that_is_no_artifact_gets_its_contents(node):
         "ln -s ../../blobs/3 broken; ln -s /bin/busybox ../../blobs/far; ln -s ../../blobs/far far"
     )
     every, one, far = (
-        succeeded(node, submit(node, script, artifacts=[f"hub/snap/{path}"]))
-        for path in ("", "r/[c]", "r/far")
+        submit(node, script, artifacts=[f"hub/snap/{path}"]) for path in ("", "r/[c]", "r/far")
     )
+    states = [node.ended(job_id)["state"] for job_id in (every, one, far)]
+    assert states == ["succeeded", "succeeded", "failed"]
     files = {"hub/snap/r/a": b"w\n", "hub/snap/r/b": b"w\n", "hub/snap/r/c": b"c\n"}
     assert artifacts(node, every) == files
     assert (artifacts(node, one), artifacts(node, far)) == ({"hub/snap/r/c": b"c\n"}, {})

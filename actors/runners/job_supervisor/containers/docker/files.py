@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import io
+import json
 import os
 import posixpath
 import shutil
 import tarfile
+from base64 import urlsafe_b64decode
 from collections.abc import Iterator
 from contextlib import contextmanager
 from decimal import Decimal
@@ -14,7 +16,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from docker.api.client import APIClient
-from docker.utils import decode_json_header
 from requests import Response
 from requests.exceptions import HTTPError
 
@@ -82,6 +83,13 @@ def archive_at(client: APIClient, container: str, path: str) -> Iterator[Iterato
         yield client._stream_raw_result(response, PIECE_BYTES, False)
 
 
+@contextmanager
+def members_at(client: APIClient, container: str, path: str) -> Iterator[TarReader]:
+    """Like `archive_at`, for the members of the archive."""
+    with archive_at(client, container, path) as pieces:
+        yield TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES))
+
+
 def stat_of(client: APIClient, container: str, path: str) -> dict[str, Any] | None:
     """Return the `size` and `mode` of a path in a container, or None if it doesn't exist.
 
@@ -91,14 +99,19 @@ def stat_of(client: APIClient, container: str, path: str) -> dict[str, Any] | No
     if answer.status_code == 404:
         return None
     answer.raise_for_status()
-    return dict(decode_json_header(answer.headers[_STAT]))
+    return _decoded(answer.headers[_STAT])
 
 
 def link_target(client: APIClient, container: str, path: str) -> str:
     """Return the absolute path to which a link leads, even if that is missing, or else ""."""
     header = _head(client, container, path).headers.get(_STAT)
-    found = decode_json_header(header) if header else None
+    found = _decoded(header) if header else None
     return str(found["linkTarget"]) if found and found["mode"] & _LINK_BIT else ""
+
+
+def _decoded(header: str) -> dict[str, Any]:
+    """Podman uses the alphabet of base64 for URLs, and Docker the usual one. This takes both."""
+    return dict(json.loads(urlsafe_b64decode(header)))
 
 
 def _head(client: APIClient, container: str, path: str) -> Response:

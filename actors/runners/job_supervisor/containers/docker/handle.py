@@ -8,7 +8,7 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import closing, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, BinaryIO, Final
@@ -33,6 +33,7 @@ from actors.runners.job_supervisor.containers.docker.kept_volumes import (
     temporary_reader,
 )
 from actors.runners.job_supervisor.containers.docker.names import is_set_aside, own_container
+from actors.runners.job_supervisor.containers.docker.podman_links import PodmanLinks
 from actors.runners.job_supervisor.containers.docker.readers import unstarted
 from actors.runners.job_supervisor.containers.docker.search import Matches, changes_of
 from actors.runners.job_supervisor.containers.docker.standby import Standby
@@ -56,7 +57,7 @@ from actors.runners.job_supervisor.containers.problems import (
     NOT_STARTED,
 )
 from actors.runners.job_supervisor.containers.volumes import has_dataset_in_work
-from actors.runners.job_supervisor.containers.work import WORK
+from actors.runners.job_supervisor.containers.work import WORK, normal_path
 
 _READ_BYTES: Final = 64 * 1024
 # Of containers that the engine has ended itself, or whose end it has missed.
@@ -285,14 +286,18 @@ class DockerHandle:
 
     def copy_artifacts(self, search: Search, archive: BinaryIO) -> dict[str, Stamp]:
         """Append a tar archive of the matches to a file."""
-        with self._copying() as client:
-            if search.base == WORK and self._has_mounts_in_work_volume():
-                # An archive of the container itself would include the whole dataset.
-                with temporary_reader(
-                    client, self._daemon.owner, self._attempt, self._found
-                ) as reader:
-                    return Matches(client, reader, search._replace(hidden=())).write(archive)
-            return Matches(client, self._id, search).write(archive)
+        with self._copying() as client, self._source_of(client, search) as source:
+            if not self._daemon.traits(client).podman:
+                return Matches(client, source, search).write(archive)
+            mounts = [normal_path(mount["Destination"]) for mount in self._found["Mounts"]]
+            links = PodmanLinks(client, source, mounts)
+            return Matches(client, source, search, links).write(archive)
+
+    def _source_of(self, client: APIClient, search: Search) -> AbstractContextManager[str]:
+        if search.base == WORK and self._has_mounts_in_work_volume():
+            # An archive of the container itself would include the whole dataset.
+            return temporary_reader(client, self._daemon.owner, self._attempt, self._found)
+        return nullcontext(self._id)
 
     def _has_mounts_in_work_volume(self) -> bool:
         kinds = {mount["Destination"]: mount["Type"] for mount in self._found["Mounts"]}

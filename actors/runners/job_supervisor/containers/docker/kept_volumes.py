@@ -30,7 +30,7 @@ from actors.backends.engines.owners import Changes
 from actors.core.files.work_port import IN_CONTAINER, IN_ENGINE
 from actors.errors import NotFound, Unavailable
 from actors.folders.archives import TAR_END, member_pieces
-from actors.folders.tar_reader import Readable, TarReader
+from actors.folders.tar_reader import Readable
 from actors.runners.job_supervisor.complaints import complain
 from actors.runners.job_supervisor.containers.docker.contents import DockerContents
 from actors.runners.job_supervisor.containers.docker.daemon import Daemon, remove_if_possible
@@ -39,6 +39,7 @@ from actors.runners.job_supervisor.containers.docker.files import (
     Pieces,
     access_archive,
     archive_at,
+    members_at,
     open_folder,
 )
 from actors.runners.job_supervisor.containers.docker.names import (
@@ -254,9 +255,9 @@ def _pieces_in_container(
     places = read_places(directory)
     with (
         suppress(NotInEngine),
-        archive_at(client, found["Id"], f"{places.built or WORK}/.") as pieces,
+        members_at(client, found["Id"], f"{places.built or WORK}/.") as source,
     ):
-        for member in (source := TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES))):
+        for member in source:
             yield from member_pieces(member, source)
     if places.keeps_all:
         writes = Writes(DockerContents(client, attempt, found), directory, places, Outcome())

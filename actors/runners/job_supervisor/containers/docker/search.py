@@ -1,17 +1,19 @@
 """Find files in an exited container, and stream them as a tar archive.
 
 The engine follows the links in a requested path, so below the base of a search, only paths that
-lead through real folders are requested.
+lead through real folders are requested. Podman also follows a link at the end of a path.
 """
 
 from __future__ import annotations
 
+import copy
 import io
 import posixpath
 import re
 import tarfile
-from collections.abc import Collection, Generator, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from itertools import filterfalse
 from typing import BinaryIO, Final
 
 from docker.api.client import APIClient
@@ -26,14 +28,13 @@ from actors.folders.tar_reader import TarReader
 from actors.limits import FILE_SET_ENTRIES
 from actors.runners.job_supervisor.containers.docker.files import (
     DIRECTORY_BIT,
-    PIECE_BYTES,
-    Pieces,
-    archive_at,
     link_target,
+    members_at,
     open_folder,
     real_path,
     stat_of,
 )
+from actors.runners.job_supervisor.containers.docker.podman_links import PodmanLinks
 from actors.runners.job_supervisor.containers.engine import Search, Written
 from actors.runners.job_supervisor.containers.images import time_ms
 from actors.runners.job_supervisor.containers.work import WORK, is_within, normal_path
@@ -42,12 +43,16 @@ from actors.runners.job_supervisor.link_contents import LinkContents
 _DELETED: Final = 2  # a kind of change
 _FEW_ROOTS: Final = 32  # for more paths, one archive of their folder is faster
 _MANY_ROOTS: Final = 256  # for more, even a folder with an avoided one inside is read whole
+_FEW_TARGETS: Final = 8  # like `_FEW_ROOTS`, for the targets of links, which often share a folder
 _GLANCE_BYTES: Final = 8 * 1024 * 1024  # of a folder's archive; for more, `changes_of` is faster
 # The engine's list of changes has this mark for each byte that isn't UTF-8. Archives have the byte.
 _MARK: Final = "\ufffd"
 _RAW_BYTE: Final = re.compile("[\udc80-\udcff]")
+_GARBLED: Final = re.compile(f"{_MARK}|{_RAW_BYTE.pattern}")
+_WILDCARD: Final = re.compile(r"[*?[\\]")  # as Podman takes these in a requested path
 
 _Members = Iterator[tuple[tarfile.TarInfo, TarReader]]  # each with the reader of its data
+_RootsFor = Callable[[Collection[str]], list[str]]
 
 
 def changes_of(client: APIClient, container: str) -> frozenset[str]:
@@ -63,7 +68,10 @@ def changes_of(client: APIClient, container: str) -> frozenset[str]:
 class Matches:
     """The result of a search. Paths are relative to its base. Raises as its client does."""
 
-    def __init__(self, client: APIClient, container: str, search: Search) -> None:
+    def __init__(
+        self, client: APIClient, container: str, search: Search, podman: PodmanLinks | None = None
+    ) -> None:
+        self._podman = podman
         self._client = client
         self._container = container
         self._search = search
@@ -93,15 +101,10 @@ class Matches:
         """Append the archive with its links' contents, and return the unwritten files in it."""
         offset = file.tell()
         try:
-            with closing(self.pieces()) as pieces:
-                file.writelines(pieces)
+            self._write_from(file, offset, self._roots_of_targets)
         except HTTPError:  # Podman fails on some paths that are links, but not on their folder
-            file.truncate(file.seek(offset))
             self.roots = [""]
-            with closing(self.pieces()) as pieces:
-                file.writelines(pieces)
-        if self._has_links:
-            self._add_link_contents(file, offset)
+            self._write_from(file, offset, lambda _: [""])
         return self._unwritten
 
     def pieces(self) -> Generator[bytes, None, None]:
@@ -146,14 +149,18 @@ class Matches:
 
     def _written_roots(self, written: Written) -> list[str]:
         """Return a few paths that contain all written matches."""
-        paths = {*map(_requestable, self._changed), *self._roots_in_volumes(written)}
+        paths = {_before(_GARBLED, path) for path in self._changed}
+        paths.update(self._roots_in_volumes(written))
         avoided = (self._relative(e) for e in written.avoided if is_within(e, [self._base]))
         holders = {folder for path in avoided if path for folder in ("", *folders_of([path]))}
+        return self._fewer(paths, holders, _MANY_ROOTS if holders else _FEW_ROOTS)
+
+    def _fewer(self, paths: Collection[str], holders: Collection[str], most: int) -> list[str]:
+        """Return the roots of `_roots_of` in each entry of the base, or else the whole base."""
         by_top = _grouped(paths, "")
-        most = _MANY_ROOTS if holders else _FEW_ROOTS
         if "" in paths or (len(by_top) > most and self._base != "/"):
             return [""]
-        return [root for group in by_top for root in _roots_of(group, holders)]
+        return [root for group in by_top for root in _roots_of(group, holders, most)]
 
     def _roots_in_volumes(self, written: Written) -> Iterator[str]:
         patterns = self._search.patterns
@@ -223,54 +230,88 @@ class Matches:
                 yield open_folder(folder, self._started_s * 10**9)
         yield from member_pieces(member, source)
 
-    def _add_link_contents(self, file: BinaryIO, offset: int) -> None:
+    # -- links
+
+    def _write_from(self, file: BinaryIO, offset: int, roots_for: _RootsFor) -> None:
+        self._write_matches(file, offset)
+        if not self._has_links:
+            return
+        # What a link means depends on the folder in which it really is.
+        if self._podman is not None and self._podman.stop_guessing():
+            self._write_matches(file, offset)
         links = LinkContents(file, offset, self._base, self._search.patterns, self._search.at_home)
         while links.roots:
-            root = "" if self.roots == [""] else links.common_root
-            while root and not self._is_real(root):
-                root = posixpath.dirname(root)
-            with self._members(root) as members:
+            with closing(self._members_of(roots_for(links.roots))) as members:
                 links.append(members)
         file.write(TAR_END)
 
-    def _is_real(self, root: str) -> bool:
-        path = self._absolute(root)
-        return self._has_folders_of(root) and not link_target(self._client, self._container, path)
+    def _write_matches(self, file: BinaryIO, offset: int) -> None:
+        if file.tell() > offset:  # this replaces an earlier try
+            file.truncate(file.seek(offset))
+        with closing(self.pieces()) as pieces:
+            file.writelines(pieces)
+
+    def _roots_of_targets(self, targets: Collection[str]) -> list[str]:
+        """Return a few paths that contain the targets of links, or the links that lead to them."""
+        paths = {_before(_WILDCARD, target) for target in targets}
+        roots = self._fewer(paths, folders_of(paths), _FEW_TARGETS)
+        return sorted(set(map(self._real_part, roots)))
 
     def _has_folders_of(self, root: str) -> bool:
-        names = root.split("/")
-        for count in range(1, len(names)):
-            found = stat_of(self._client, self._container, self._absolute("/".join(names[:count])))
-            if found is None or not found["mode"] & DIRECTORY_BIT:
-                return False
-        return True
+        return self._real_part(root) == root
+
+    def _real_part(self, root: str) -> str:
+        """Return a path up to its first name that is no real folder."""
+        return next(filterfalse(self._is_folder, sorted(folders_of([root]))), root)
+
+    def _is_folder(self, root: str) -> bool:
+        if self._podman is not None and self._link_at(root):
+            return False
+        found = stat_of(self._client, self._container, self._absolute(root))
+        return found is not None and bool(found["mode"] & DIRECTORY_BIT)
+
+    def _link_at(self, root: str) -> tarfile.TarInfo | None:
+        """Return the member for a path if that is a link."""
+        path = self._absolute(root)
+        if self._podman is not None and self._podman.is_in_volume(path):
+            link = copy.copy(self._podman.link_at(path))
+            if link is not None:
+                link.name = root
+            return link
+        if not (target := link_target(self._client, self._container, path)):
+            return None
+        link = tarfile.TarInfo(root)
+        link.type, link.mtime = tarfile.SYMTYPE, self._started_s
+        link.linkname = posixpath.relpath(target, posixpath.dirname(path))
+        return link
+
+    # -- the engine's archives
+
+    def _members_of(self, roots: list[str]) -> Generator[tuple[tarfile.TarInfo, TarReader]]:
+        for root in roots:
+            with self._members(root) as members:
+                yield from members
 
     @contextmanager
     def _members(self, root: str) -> Iterator[_Members]:
-        """Give the entries at or below a path, which may be missing."""
+        """Give the entries at or below a path, which may be missing. Its folders must be real."""
         path = self._absolute(root)
-        # Podman also follows a link at the end of the path.
-        is_written = self._only is not None and root in self._changed
-        if is_written and (target := link_target(self._client, self._container, path)):
-            link = tarfile.TarInfo(root)
-            link.type, link.mtime = tarfile.SYMTYPE, self._started_s
-            link.linkname = posixpath.relpath(target, posixpath.dirname(path))
-            yield iter([(link, TarReader(io.BytesIO()))])
-            return
-        real = real_path(self._client, self._container, path) if self._hidden else path
-        if is_within(real, self._hidden):
+        if is_within(path, self._hidden):
             yield iter(())
+            return
+        is_written = self._only is not None and root in self._changed  # then on any engine
+        if root and (self._podman or is_written) and (link := self._link_at(root)):
+            yield iter([(link, TarReader(io.BytesIO()))])
             return
         with ExitStack() as stack:
             try:
-                pieces = stack.enter_context(archive_at(self._client, self._container, path))
+                source = stack.enter_context(members_at(self._client, self._container, path))
             except NotFound:
                 yield iter(())
             else:
-                source = TarReader(io.BufferedReader(Pieces(pieces), PIECE_BYTES))
-                yield self._renamed(source, root, real)
+                yield self._renamed(source, root)
 
-    def _renamed(self, source: TarReader, root: str, real_root: str) -> _Members:
+    def _renamed(self, source: TarReader, root: str) -> _Members:
         """Yield the entries that aren't hidden, named by their paths below the base."""
         is_whole_container = self._absolute(root) == "/"
 
@@ -284,8 +325,7 @@ class Matches:
             member.name = path_of(member.name)
             if member.islnk():
                 member.linkname = path_of(member.linkname)
-            real = normal_path(f"{real_root}/{member.name.removeprefix(root)}")
-            if member.name and not is_within(real, self._hidden):
+            if member.name and not is_within(self._absolute(member.name), self._hidden):
                 yield member, source
 
     def _absolute(self, path: str) -> str:
@@ -299,10 +339,10 @@ def _as_listed(path: str) -> str:
     return _RAW_BYTE.sub(_MARK, path)
 
 
-def _requestable(path: str) -> str:
-    """Return a path, or the folder above its first name that the engine would garble."""
-    before, mark, _ = _as_listed(path).partition(_MARK)
-    return posixpath.dirname(before) if mark else path
+def _before(sign: re.Pattern[str], path: str) -> str:
+    """Return a path, or the folder above its first name that has a sign."""
+    found = sign.search(path)
+    return posixpath.dirname(path[: found.start()]) if found else path
 
 
 def _grouped(paths: Collection[str], folder: str) -> list[list[str]]:
@@ -313,13 +353,13 @@ def _grouped(paths: Collection[str], folder: str) -> list[list[str]]:
     return list(groups.values())
 
 
-def _roots_of(paths: list[str], holders: Collection[str]) -> list[str]:
-    """Return the folder that has some paths or, if that holds an avoided one, the paths in it."""
+def _roots_of(paths: list[str], holders: Collection[str], most: int) -> list[str]:
+    """Return the folder that has some paths or, if that is among `holders`, the paths in it."""
     roots, groups = list[str](), [paths]
     while groups:
         common = posixpath.commonpath(group := groups.pop())
         inner = _grouped(group, common) if common in holders and common not in group else []
-        if inner and len(roots) + len(groups) + len(inner) <= _MANY_ROOTS:
+        if inner and len(roots) + len(groups) + len(inner) <= most:
             groups += inner
         else:
             roots.append(common)
