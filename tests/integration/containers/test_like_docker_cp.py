@@ -69,7 +69,9 @@ SHAPES = {
     "volume in /usr": Shape(("-v", ".:/usr/src/a", "-w", "/usr/src/a", *_TRAIN), "/usr/src/a"),
     "image": Shape((), "/app", "", _APP),
     "image in /usr": Shape((), "/usr/src/a", "", _APP.replace("/app", "/usr/src/a")),
-    "image, --get": Shape(("--get", "other/"), "/app", "/app", _APP),
+    "image, --get": Shape(
+        ("--get", "other/", "--set=ignore=[unmatched_artifacts]"), "/app", "/app", _APP
+    ),
 }
 ENDINGS = {
     "success": "succeeded",
