@@ -131,7 +131,7 @@ def test_a_link_among_the_results_arrives_with_its_contents(laptop, tmp_path):
 
 
 def test_the_skipped_files_that_are_not_named_are_counted(laptop):
-    ran = laptop("run", "--get", ".", "--", "sh", "-c", "mkfifo $(seq 11)")
+    ran = laptop("run", "--get", ".", "--", "sh", "-c", "echo >result; mkfifo $(seq 11)")
     assert (ran.code, ran.err.count("regular file")) == (0, 8)
     assert "; 3 more" in ran.err
     assert ran.err.count("[file_not_downloaded]") == 1

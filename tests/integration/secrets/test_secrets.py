@@ -200,7 +200,7 @@ def with_artifacts(node: NodeProcess, shell: str, gate: Path) -> str:
     return job_id
 
 
-LINK = 'ln -s "/$TOKEN" link'
+LINK = 'echo >result; ln -s "/$TOKEN" link'
 DEEP = 'mkdir -p "$TOKEN"; cd "$TOKEN"; mkdir -p $(printf "%0200d/" $(seq 19)); mv 0* x; '
 DEEP += 'mkdir -p $(printf "%0200d/" $(seq 19)); mv x $(printf "%0200d/" $(seq 19))'
 

@@ -116,7 +116,7 @@ class PodState(_Copy):
     def __init__(self, transfers: Transfers, handover: Handover) -> None:
         super().__init__(transfers, handover, HeldState(handover))
         self._error: object = "its Pod ended too soon"
-        if (directory := directory_of(handover.launch)).is_second_mount:
+        if handover.launch.folder and (directory := directory_of(handover.launch)).is_second_mount:
             note_seen_at(Path(handover.launch.folder), directory.start)
         if (pool := handover.launch.pool) is not None and pool.copy_every_ms:
             copies = copy_regularly(self, pool.copy_every_ms / 1000, at_once=pool.is_adopted)
