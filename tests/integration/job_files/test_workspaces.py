@@ -114,7 +114,7 @@ def test_downloads_are_not_sent_back_but_an_undone_change_is(project, tmp_path):
 
 @pytest.mark.thorough
 def test_a_new_time_makes_no_download_an_edit_but_an_undone_edit_stays_one(project):
-    project.run("echo 1 >model; ln -s old best", "--get", "model", "--get", "best")
+    project.run("echo 1 | tee model old new; ln -s old best", "--get", ".")
     project.run("echo 2 >model; ln -sfn new best")
     for name in ("model", "best"):  # as after `cp -r` or `git checkout`
         os.utime(name, (1e9, 1e9), follow_symlinks=False)
@@ -328,7 +328,7 @@ def test_the_library_renews_its_downloads_and_diff_sees_no_change(project, node)
 @pytest.mark.thorough
 def test_a_run_without_its_artifacts_names_no_date_for_the_folder(project):
     said = project.run("true", "--get", "missing", code=None).err
-    assert "--folder" in said and "kept until" not in said
+    assert "--folder" in said and "kept until you delete the workspace." in said
 
 
 def test_a_deleted_path_is_like_one_that_a_job_has_deleted(project, node):
