@@ -50,7 +50,7 @@ class Need(NamedTuple):
     usage: str = ""  # how to give it a job whose artifacts it reads
     takes_sweep: bool = False
     may_be_run: bool = False  # whether the command takes a run if no job has the name
-    verb: str = ""  # what it does to the job, if it asks before it takes another project's
+    verb: str = ""  # the command's action, if the command asks before taking another project's job
 
     @property
     def uses_results(self) -> bool:

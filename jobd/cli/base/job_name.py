@@ -33,7 +33,7 @@ def name_of(words: Sequence[str]) -> str:
 
 
 def name_of_source(source: str) -> str:
-    """Return a name for a job without a command: its image's, its module's or its build's."""
+    """Name a job without a command after its image, its module or the folder of its build."""
     return name_of([source.rpartition("/")[2].partition(":")[0]])
 
 

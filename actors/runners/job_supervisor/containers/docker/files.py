@@ -20,6 +20,7 @@ from requests import Response
 from requests.exceptions import HTTPError
 
 from actors.backends.engines.owners import SPARE_NAME, Changes
+from actors.core.files.links import MOST_LINKS
 from actors.core.files.patterns import names_of
 from actors.core.supervisor.launch import Launch
 from actors.folders.archives import TAR_END
@@ -35,7 +36,6 @@ _STAT: Final = "X-Docker-Container-Path-Stat"
 PIECE_BYTES: Final = 1024 * 1024
 DIRECTORY_BIT: Final = 1 << 31  # of a mode, as the engine reports it
 _LINK_BIT: Final = 1 << 27
-_MOST_LINKS: Final = 40  # in one path, as in Linux
 
 
 def files(launch: Launch) -> bytes:
@@ -137,7 +137,7 @@ def real_path(client: APIClient, container: str, path: str) -> str:
             real = step
             continue
         links += 1
-        if links > _MOST_LINKS:
+        if links > MOST_LINKS:
             raise CopyError(f"{path} leads through too many symbolic links")
         names = names_of(posixpath.join(real, found["linkTarget"])) + names
         real = "/"

@@ -36,7 +36,7 @@ from actors.runners.job_supervisor.pools.kubernetes.transfers import Collected, 
 from actors.runners.job_supervisor.pools.port import End, Handover, left_behind
 
 _HOME: Final = "/jobd/home"
-_UNREACHED: Final = f"its sidecar hasn't reached any files outside {WORK}; {SHELL_REMEDY}"
+_UNREACHED: Final = f"the job's sidecar hasn't reached any files outside {WORK}; {SHELL_REMEDY}"
 
 
 def state_for_pod(handover: Handover) -> list[StateFile]:
